@@ -40,7 +40,7 @@ export interface RawOptions extends Options {
   readonly isStale: boolean;
   /** Whether a read restarts its stream's time to live. */
   readonly touches: boolean;
-  /** Parses a response in place of `JSON.parse`, which would round large numbers. */
+  /** Parses a response that holds values, so that they stay as they were stored. */
   parse(text: string): unknown;
 }
 
@@ -56,15 +56,14 @@ const keepingMethod =
   };
 
 /** The mode is a layer around the transport, so it adds nothing to the bundle for browsers. */
-const rawTransport = ({ isStale, touches, parse }: RawOptions): Transport => ({
+const rawTransport = ({ isStale, touches }: RawOptions): Transport => ({
   ...serverTransport,
   request: async (send, url, outgoing) => {
     const target = new URL(url);
     const query = target.searchParams;
     if (isStale && query.has('timeout') && outgoing.body === undefined) query.set('consistency', 'session');
     if (!touches && query.has('envelope')) query.set('touch', 'false');
-    const response = await serverTransport.request(keepingMethod(send), target.href, outgoing);
-    return Object.assign(response, { json: async () => parse(await response.text()) });
+    return serverTransport.request(keepingMethod(send), target.href, outgoing);
   },
 });
 
@@ -74,6 +73,7 @@ export const rawSource = (urls: readonly string[], options: RawOptions): StreamS
   nodes: new Nodes(urls, options, { runtime, transport: rawTransport(options), newUnreached }),
   memory: new SessionPosition(options.bookmark),
   timeoutMs: options.timeoutMs,
+  parse: options.parse,
   closing: new AbortController().signal,
   busy: new Set(),
 });

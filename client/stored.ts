@@ -5,6 +5,7 @@
 
 export { isJob, isOutcome, type Outcome } from './queues/layout.ts';
 export { envelopeOf } from './streams/envelope.ts';
+export { parseJson } from './values/exact.ts';
 export { jsonText } from './values/jsonText.ts';
 export { replaceLongNumbers } from './values/longNumbers.ts';
 export { visible } from './values/visible.ts';

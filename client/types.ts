@@ -1,6 +1,6 @@
 /** The client's public types. See docs/client.md for examples. */
 
-import type { Append, CallOptions, Due, Envelope, Schedule } from './common/types.ts';
+import type { Append, CallOptions, Due, Envelope, Schedule, Time } from './common/types.ts';
 import type { Queue, QueueOptions, Stored } from './queues/types.ts';
 import type { Consumer, Group, GroupStatus, GroupSummary, Handler, WorkerOptions } from './workers/types.ts';
 
@@ -333,9 +333,9 @@ export interface StreamReadOptions extends CallOptions {
    */
   readonly after?: string | undefined;
   /** Start at the first message from this time on. Cannot be combined with `after` or `last`. */
-  readonly since?: Date | string | undefined;
+  readonly since?: Time | undefined;
   /** Stop before the first message from this time on. Cannot be combined with `last`. */
-  readonly until?: Date | string | undefined;
+  readonly until?: Time | undefined;
   /** Read only the newest messages, at most this many (1 or more). Cannot be combined with `after`. */
   readonly last?: number | undefined;
   /** With `last`, read the messages before this offset instead of the newest. An empty result means that there are no older ones. */

@@ -1,4 +1,5 @@
 /** Calls the node that serves this page, with the session cookie. */
+import { parseJson } from '../client/stored.ts';
 import { checkSession } from './access.ts';
 import { basePath } from './basePath.ts';
 import { type Polled, usePolled } from './usePolled.ts';
@@ -32,7 +33,7 @@ type Query = Readonly<Record<string, string | number | boolean>>;
 export async function listAt<T>(path: string, query: Query, signal: AbortSignal, timeoutMs: number): Promise<T[]> {
   const url = `${path}?timeout=4000&${new URLSearchParams(query as Record<string, string>)}`;
   const text = await (await call(url, { signal: AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]) })).text();
-  return JSON.parse(text.startsWith('[') ? text : `[${text.trim().replaceAll('\n', ',')}]`);
+  return parseJson(text.startsWith('[') ? text : `[${text.trim().replaceAll('\n', ',')}]`);
 }
 
 /** Keeps a list up to date. It is read every second or, if it is expensive, only when its `version` has changed. */

@@ -28,9 +28,9 @@ export interface LogErrorDetails {
 /** The error with which the client's calls reject. */
 export class LogError extends Error {
   /**
-   * An error code of the API, or UNREACHABLE, REDIRECTED, TIMEOUT, ABORTED, BUFFER_FULL, CLOSED or STREAM_REPLACED. Replicas add
-   * EVENT_REFUSED and REDUCE_FAILED, and workflows add WORKFLOW_FAILED, WORKFLOW_CANCELLED and MACHINE_MISMATCH. Queues add JOB_DEAD,
-   * JOB_CANCELLED, JOB_NOT_FOUND and JOB_INVALID.
+   * An error code of the API, or UNREACHABLE, REDIRECTED, TIMEOUT, ABORTED, BUFFER_FULL, CLOSED, STREAM_REPLACED or JSON_UNREADABLE.
+   * Replicas add EVENT_REFUSED and REDUCE_FAILED, and workflows add WORKFLOW_FAILED, WORKFLOW_CANCELLED and MACHINE_MISMATCH.
+   * Queues add JOB_DEAD, JOB_CANCELLED, JOB_NOT_FOUND and JOB_INVALID.
    */
   readonly code: string;
   /** For a write, whether it reached the log: `not_done`, `unknown` or `done`. */

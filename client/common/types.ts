@@ -48,18 +48,20 @@ export interface Append {
   readonly also?: readonly Append[] | undefined;
 }
 
+/** A `Date`, a `Temporal.Instant`, a `Temporal.ZonedDateTime`, or a text in RFC 3339 notation. */
+export type Time = Date | { readonly epochMilliseconds: number } | string;
+
 /**
  * When a timer fires again and again: whenever a cron pattern matches, by default in UTC, or at an interval of at least 100 ms.
  * `at` is the time of the first run. Default: the next match, or one interval from now.
  */
-export type Schedule = { readonly at?: Date | string; readonly afterMs?: never } & (
+export type Schedule = { readonly at?: Time; readonly afterMs?: never } & (
   | { readonly cron: string; readonly timeZone?: string | undefined; readonly everyMs?: never }
   | { readonly everyMs: number; readonly cron?: never; readonly timeZone?: never }
 );
 
 /** When a timer fires: at a time on the leader's clock, or up to ten years after the write. A time in the past means at once. */
-export type Due =
-  { readonly at: Date | string; readonly afterMs?: never } | { readonly afterMs: number; readonly at?: never };
+export type Due = { readonly at: Time; readonly afterMs?: never } | { readonly afterMs: number; readonly at?: never };
 
 /** A message of a named stream. */
 export interface Envelope<V> {

@@ -7,7 +7,7 @@ import { whenAborted } from '../runtime/waiting.ts';
 interface Reading<Piece, Item> {
   /** Resolves with the next messages, or with undefined at the end. */
   next(): Promise<readonly Piece[] | undefined>;
-  /** Turns a message into what the loop receives. */
+  /** Turns a message into what the loop receives. If it throws, the loop ends with that error. */
   made(piece: Piece): Item;
   /** Whether the last message has been received. */
   isComplete(): boolean;
@@ -63,7 +63,12 @@ export function iterate<Piece, Item>(reading: Reading<Piece, Item>): AsyncIterab
       if (isDone) return Promise.resolve({ done: true, value: undefined });
       if (at < batch.length && !ended.signal.aborted) {
         buffered--;
-        return Promise.resolve({ done: false, value: made(batch[at++] as Piece) });
+        try {
+          return Promise.resolve({ done: false, value: made(batch[at++] as Piece) });
+        } catch (error) {
+          void iterator.return?.();
+          return Promise.reject(error);
+        }
       }
       refilling ??= refill();
       return refilling.then(() => iterator.next());

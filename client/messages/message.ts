@@ -35,6 +35,10 @@ export class Received<T> implements Message<T> {
     this.#value ??= { is: this.#codec.decode(this.text) };
     return this.#value.is;
   }
+  /** A message may be written to a stream, or be a job's result. */
+  toJSON(): object {
+    return { ...this };
+  }
   get time(): Date {
     return new Date(this.#seconds * 1000);
   }

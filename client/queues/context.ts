@@ -1,9 +1,9 @@
 import type { CallOptions } from '../types.ts';
 import type { WorkerSource } from '../workers/plan.ts';
 import type { OwnJobs } from './adding/ownJobs.ts';
-import type { Schema } from './checks.ts';
 import type { Ending } from './ending.ts';
 import type { Layout } from './layout.ts';
+import type { Schema } from './schemas.ts';
 import type { Job } from './types.ts';
 
 /** What every part of a queue needs: the names of its streams, and the client that reaches them. */

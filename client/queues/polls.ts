@@ -16,6 +16,7 @@ import type { InContext } from '../runtime/asyncContext.ts';
 import { sameRequest } from '../runtime/cloudflare.ts';
 import { Stop, sleep } from '../runtime/waiting.ts';
 import { ask, jsonType, type StreamSource } from '../streams/calls.ts';
+import { parseJson } from '../values/exact.ts';
 import type { JobIdsBody, JobOutcomes } from '../wire.ts';
 import type { QueueContext } from './context.ts';
 import { declareIfUsed } from './declaring.ts';
@@ -135,7 +136,7 @@ export class Polls {
       watch: (url, ready) => watchdog.wait({ url, ready }, Infinity),
       call: () => ({ path: this.#path, headers: jsonType, body }),
       read: async ({ response }) => {
-        const { outcomes } = asRecord(await response.json());
+        const { outcomes } = asRecord(parseJson(await response.text()));
         if (!Array.isArray(outcomes)) throw new InvalidAnswer('from a queue');
         return { outcomes, headers: response.headers };
       },
@@ -151,7 +152,7 @@ function settle(waits: ReadonlySet<Wait>, { outcomes, headers }: PollResponse): 
     if (!ending) continue;
     wait.memory.noteResponse(headers);
     // Each caller may change its result.
-    wait.resolve(given.has(ending) ? JSON.parse(JSON.stringify(ending)) : ending);
+    wait.resolve(given.has(ending) ? parseJson(JSON.stringify(ending)) : ending);
     given.add(ending);
   }
 }

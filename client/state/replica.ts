@@ -27,6 +27,7 @@ import { appendAll, hashOf, isOvertaken, noOffset, type StreamSource, unreachedO
 import { type Page, readPages } from '../streams/reader.ts';
 import type { Append, AppendOptions, CallOptions, Command, Logic, Replica, StreamReadOptions } from '../types.ts';
 import { json } from '../values/codec.ts';
+import { exact } from '../values/exact.ts';
 import { Snapshots } from './snapshots.ts';
 import { differenceOf, frozen, modifies } from './states.ts';
 import { Subscribers, throwIfFailed } from './subscribers.ts';
@@ -282,7 +283,7 @@ export class StreamReplica<S, E> implements Replica<S, E> {
     for (const { offset, value } of messages) {
       if (offset <= this.#offset) continue;
       try {
-        this.#state = this.#reduce(this.#state, value);
+        this.#state = this.#reduce(this.#state, exact(value));
       } catch (error) {
         this.#fail('REDUCE_FAILED', `reduce threw ${error}`, error, offset);
       }

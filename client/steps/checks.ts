@@ -5,8 +5,11 @@ import { asRecord } from '../../protocol/unknown.ts';
 import { PermanentFailure } from '../common/handlerErrors.ts';
 import { checkOptions } from '../common/options.ts';
 import { byteLength } from '../messages/write.ts';
-import { checkJson, checkKey } from '../queues/checks.ts';
+import { checkKey } from '../queues/checks.ts';
 import type { Due } from '../types.ts';
+import { exact, parseJson } from '../values/exact.ts';
+import { storable } from '../values/storable.ts';
+import { plainTime } from '../values/times.ts';
 import { reasonOf } from '../workers/reasons.ts';
 
 const maxDelayMs = 10 * 365 * 86_400_000;
@@ -46,8 +49,9 @@ export function checkedDue(
     throw new TypeError(`afterMs must be a number of milliseconds from 0 to ten years, not ${afterMs}`);
   }
   // The nodes check a text, because `Date` would read one without an offset in this machine's time zone.
-  const { toJSON } = asRecord(at);
-  const text: unknown = typeof at !== 'string' && typeof toJSON === 'function' ? toJSON.call(at) : at;
+  const time = plainTime(at);
+  const { toJSON } = asRecord(time);
+  const text: unknown = typeof toJSON === 'function' ? toJSON.call(time) : time;
   if (typeof text !== 'string') throw new TypeError('at must be a valid Date, or a time in RFC 3339 notation');
   return { at: text };
 }
@@ -55,10 +59,9 @@ export function checkedDue(
 /** The first run gets a result as later runs will. If it cannot be stored, another try would only repeat the step's effects. */
 export function storedCopyOf(result: unknown): unknown {
   try {
-    checkJson(result, 'its result');
-    const json: string | undefined = JSON.stringify(result);
+    const json: string | undefined = JSON.stringify(storable(result, 'its result'));
     if (json === undefined) return undefined;
-    if (byteLength(json) <= stepLimits.resultBytes) return JSON.parse(json);
+    if (byteLength(json) <= stepLimits.resultBytes) return exact(parseJson(json), 'its result');
   } catch (error) {
     throw new PermanentFailure(`${reasonOf(error)}. Make the step return plain data, or nothing`);
   }

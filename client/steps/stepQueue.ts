@@ -6,12 +6,14 @@ import { InvalidAnswer, LogError } from '../common/errors.ts';
 import { callOptions, checkOptions } from '../common/options.ts';
 import { Attempts } from '../connection/attempts.ts';
 import { sourceOf } from '../copies.ts';
-import { checkJson, checkKey } from '../queues/checks.ts';
+import { checkKey } from '../queues/checks.ts';
 import { jobNotFound } from '../queues/responses.ts';
 import type { QueueOptions, RunningJob, Stored } from '../queues/types.ts';
 import { knowsStepsKey, partsOf } from '../queues/working/run.ts';
 import { ask, confirmed, jsonType, keyFor, type StreamSource, tracked, write } from '../streams/calls.ts';
 import type { CallOptions, Session } from '../types.ts';
+import { parseJson } from '../values/exact.ts';
+import { storable } from '../values/storable.ts';
 import type { JobEventBody, JobSteps } from '../wire.ts';
 import { checkName } from './checks.ts';
 import { stepJobOf } from './stepJob.ts';
@@ -57,8 +59,8 @@ export function stepQueue<Value, Result = unknown, Events = Record<string, unkno
       checkOptions('send', options, ['eventId', ...callOptions]);
       checkName('the name of an event', event);
       if (options.eventId !== undefined) checkName('eventId', options.eventId);
-      checkJson(data, 'data');
-      return aboutJob(id, () => sendEvent(source, name, { id, event, data, event_id: options.eventId }, options));
+      const body = { id, event, data: storable(data, 'data'), event_id: options.eventId };
+      return aboutJob(id, () => sendEvent(source, name, body, options));
     },
 
     async steps(id, options = {}) {
@@ -86,7 +88,7 @@ function getSteps(source: StreamSource, queue: string, id: string, options: Call
       tries: new Attempts('read'),
       call: (tryMs) => ({ path: `/v1/queues/${queue}/steps?${query}&timeout=${tryMs}` }),
       read: async ({ response }) => {
-        const json = asRecord(await response.json());
+        const json = asRecord(parseJson(await response.text()));
         if (!Array.isArray(json.steps)) throw new InvalidAnswer('a list of steps');
         return json as JobSteps;
       },

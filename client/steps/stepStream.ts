@@ -3,12 +3,14 @@
  *
  * Invariant: the copy is always a prefix of the stream. So the run learns of all messages in their order, whoever has written them.
  */
+
 import { type StepEntry, StepFold } from '../../database/schema/stepEntries.ts';
 import { LogError } from '../common/errors.ts';
 import type { QueueContext } from '../queues/context.ts';
 import { declareQueue } from '../queues/declaring.ts';
 import { asJobError } from '../queues/failures.ts';
 import { Layout } from '../queues/layout.ts';
+import { checkExact } from '../queues/working/runner.ts';
 import { sleep } from '../runtime/waiting.ts';
 import { noOffset } from '../streams/calls.ts';
 import { readPages } from '../streams/reader.ts';
@@ -74,6 +76,7 @@ export class StepStream {
     for await (const { messages } of readPages(this.#context.source(), this.name, options, changed !== undefined)) {
       for (const { offset, value } of messages) {
         if (offset <= this.#tail) continue;
+        checkExact(value, "an event or a result of the job's steps");
         this.#tail = offset;
         this.fold.apply(value);
       }

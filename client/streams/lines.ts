@@ -4,6 +4,7 @@ import { asRecord } from '../../protocol/unknown.ts';
 import { InvalidAnswer } from '../common/errors.ts';
 import { Attempts } from '../connection/attempts.ts';
 import type { CallOptions } from '../types.ts';
+import { parseJson } from '../values/exact.ts';
 import { ask, type StreamSource, tracked } from './calls.ts';
 
 /** Reads a response with one JSON object per line. Each must have a text in one of the `names` fields. */
@@ -22,7 +23,7 @@ export function askLines<T>(
       read: async ({ response }) => {
         const lines = (await response.text()).split('\n');
         const isComplete = lines.pop() === '';
-        const entries = lines.map((line) => asRecord((options.parse ?? JSON.parse)(line)));
+        const entries = lines.map((line) => asRecord((options.parse ?? parseJson)(line)));
         if (isComplete && entries.every((entry) => names.some((name) => typeof entry[name] === 'string')))
           return entries as T[];
         throw new InvalidAnswer(`a list of ${names[0]}s`);

@@ -18,6 +18,8 @@ import { iterate } from '../messages/iteration.ts';
 import { deadlineOf, withOneDeadline } from '../runtime/deadline.ts';
 import { isDate } from '../runtime/realms.ts';
 import type { Envelope, StreamReadOptions } from '../types.ts';
+import { exact, longIntegerIn, parseJson } from '../values/exact.ts';
+import { plainTime } from '../values/times.ts';
 import { ask, isOffset, pathOf, type StreamSource } from './calls.ts';
 import { envelopeOf } from './envelope.ts';
 
@@ -53,10 +55,17 @@ export interface PageOptions extends StreamReadOptions {
 type Reading = [source: StreamSource, name: string, options: PageOptions, follows: boolean];
 
 export const readStream = <V>(...reading: Reading): AsyncIterable<Envelope<V>> =>
-  read(({ messages }: Page<V>) => messages, ...reading);
-/** Yields whole pages, including empty ones, for callers that need their headers. */
+  read(messagesOf<V>, exactMessage, ...reading);
+/** Yields whole pages, including empty ones, for callers that need their headers. Those must check that a value is `exact`. */
 export const readPages = <V>(...reading: Reading): AsyncIterable<Page<V>> =>
-  read((page: Page<V>) => [page], ...reading);
+  read((page: Page<V>) => [page], same, ...reading);
+
+const same = <T>(item: T): T => item;
+const messagesOf = <V>({ messages }: Page<V>): Envelope<V>[] => messages;
+const exactMessage = <V>(message: Envelope<V>): Envelope<V> => {
+  if (longIntegerIn(message.value)) exact(message.value, `the message at ${message.offset} of ${message.stream}`);
+  return message;
+};
 
 /** Resolves with all messages of a read, within one timeout. */
 export async function readAll<V>(
@@ -66,12 +75,13 @@ export async function readAll<V>(
 ): Promise<Envelope<V>[]> {
   const messages: Envelope<V>[] = [];
   const bounded = { ...options, ...withOneDeadline(source, options) };
-  for await (const message of readStream<V>(source, name, bounded, false)) messages.push(message);
+  for await (const message of read(messagesOf<V>, same, source, name, bounded, false)) messages.push(message);
   return messages;
 }
 
 function read<V, Item>(
   itemsOf: (page: Page<V>) => Item[],
+  made: (item: Item) => Item,
   ...[source, name, options, follows]: Reading
 ): AsyncIterable<Item> {
   const { nodes, closing } = source;
@@ -79,7 +89,8 @@ function read<V, Item>(
   const path = pathOf(name);
   const ended = new AbortController();
   const watchdog = new Watchdog(nodes);
-  let { after, before, since } = options;
+  let { after, before } = options;
+  let since = plainTime(options.since);
   const sinceMs = since === undefined ? 0 : +new Date(since);
   let first: ReplyHeaders | undefined;
   let isLive = false;
@@ -91,7 +102,7 @@ function read<V, Item>(
     if (options.touches === false) query += '&touch=false';
     if (after !== undefined) query += `&offset=${encodeURIComponent(after)}`;
     if (before !== undefined) query += `&before=${encodeURIComponent(before)}`;
-    const times = timeParameter('since', since) + timeParameter('until', options.until);
+    const times = timeParameter('since', since) + timeParameter('until', plainTime(options.until));
     query += times;
     const page = await ask(source, {
       deadline: deadlineOf(source, follows ? { timeoutMs: (options.timeoutMs ?? Infinity) + waitMs } : options),
@@ -101,7 +112,7 @@ function read<V, Item>(
       lacksRoom,
       watch: (url, ready) => watchdog.wait({ url, ready }, Infinity),
       call: (tryMs) => ({ path: `${path}?timeout=${tryMs}${query}` }),
-      read: ({ response }) => pageIn<V>(response, name, after, before),
+      read: ({ response }) => pageIn<V>(source, response, name, after, before),
     });
     if (times && !page.headers.has('stream-time-range')) throw tooOld();
     since = undefined;
@@ -149,7 +160,7 @@ function read<V, Item>(
   if (follows && (last ?? options.until) !== undefined) throw new TypeError('use `last` and `until` with read()');
   return iterate({
     next: async () => (isComplete ? undefined : itemsOf(await (last === undefined ? fetchNext() : fetchLast(last)))),
-    made: (item) => item,
+    made,
     isComplete: () => isComplete,
     ended,
     follows,
@@ -162,10 +173,16 @@ const timeParameter = (name: string, time: Date | string | undefined): string =>
   time === undefined ? '' : `&${name}=${encodeURIComponent(isDate(time) ? time.toJSON() : time)}`;
 
 /** Throws unless all messages belong to the stream or prefix, and their offsets increase between `after` and `before`. */
-async function pageIn<V>(response: Reply, name: string, after?: string, before?: string): Promise<Page<V>> {
+async function pageIn<V>(
+  { parse = parseJson }: StreamSource,
+  response: Reply,
+  name: string,
+  after?: string,
+  before?: string,
+): Promise<Page<V>> {
   const { status, headers } = response;
   const next = headers.get('stream-next-offset');
-  const list: unknown = status === 204 ? [] : await response.json();
+  const list: unknown = status === 204 ? [] : parse(await response.text());
   const isPrefix = name.endsWith('*');
   if (!Array.isArray(list) || !isOffset(next) || !(isPrefix || headers.has('stream-id')))
     throw new InvalidAnswer('a list of messages');

@@ -9,6 +9,7 @@
 
 import { asRecord } from '../../protocol/unknown.ts';
 import type { Append, CallOptions, PendingTimer, Schedule } from '../types.ts';
+import { plainTime } from '../values/times.ts';
 import type { StreamSource } from './calls.ts';
 import { listings } from './listings.ts';
 import { warnUser } from './warning.ts';
@@ -76,7 +77,7 @@ async function warnOf(
       if (doubt && isNew(doubt)) warn(doubt, await nextRunsOf(cron, timeZone, now).catch(() => ''));
 
   if (schedule.at === undefined) return;
-  const at = new Date(schedule.at).getTime();
+  const at = new Date(plainTime(schedule.at)).getTime();
   if (cron !== undefined && at < now - recentMs)
     return warn(
       'has an `at` in the past.',

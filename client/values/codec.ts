@@ -1,5 +1,7 @@
 /** Codecs convert between a program's values and the text that the log stores. */
 import type { Codec } from '../types.ts';
+import { exact, parseJson } from './exact.ts';
+import { storable } from './storable.ts';
 
 export const plainText: Codec<string> = { encode: (value) => value, decode: (text) => text };
 
@@ -11,9 +13,9 @@ export const plainText: Codec<string> = { encode: (value) => value, decode: (tex
  */
 export const json = <T>(check: (value: unknown) => T = (value) => value as T): Codec<T> => ({
   encode: (value) => {
-    const text = JSON.stringify(value);
+    const text = JSON.stringify(storable(value));
     if (text === undefined) throw new TypeError(`not valid as JSON: ${String(value)}`);
     return text;
   },
-  decode: (text) => check(JSON.parse(text)),
+  decode: (text) => check(exact(parseJson(text))),
 });

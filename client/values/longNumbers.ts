@@ -13,14 +13,3 @@ export function replaceLongNumbers(json: string, replace: (digits: string) => st
     return !isInString && long.test(text) && `${+text}` !== text ? replace(text) : text;
   });
 }
-
-/** Returns the first integer that `JSON.parse` rounds. Most texts take only one quick search. */
-export function roundedIntegerIn(json: string): string | undefined {
-  if (!/[\s:,[-]\d{16}/.test(json)) return undefined;
-  let first: string | undefined;
-  replaceLongNumbers(json, (digits) => {
-    if (/^-?\d+$/.test(digits)) first ??= digits;
-    return '';
-  });
-  return first;
-}

@@ -5,6 +5,7 @@ import { checkOptions } from '../common/options.ts';
 import { within } from '../runtime/waiting.ts';
 import type { StreamSource } from '../streams/calls.ts';
 import type { Consumer, Handler, WorkerOptions } from '../types.ts';
+import { exact } from '../values/exact.ts';
 import { Callbacks } from './callbacks.ts';
 import { checkGroupOptions, checkOwnOptions, workerOptions } from './options.ts';
 import type { StartWorkers, WorkerSource, WorkPlan } from './plan.ts';
@@ -14,11 +15,15 @@ import { startWorkerSet } from './workerSet.ts';
 
 export function consume<V>(source: WorkerSource, group: string, options: WorkerOptions, handle: Handler<V>): Consumer {
   if (typeof handle !== 'function') throw new TypeError('consume needs a handler');
+  const handleExact: Handler<unknown> = (delivery) => {
+    exact(delivery.value);
+    return (handle as Handler<unknown>)(delivery);
+  };
   checkOptions('consume', options, workerOptions);
   return source.startWorkers({
     title: `group ${group}`,
     isPlainGroup: true,
-    groups: [{ group, options, handle: (delivery) => (handle as Handler<unknown>)(delivery) }],
+    groups: [{ group, options, handle: handleExact }],
   });
 }
 

@@ -12,7 +12,6 @@ import { errorCode } from '../../protocol/unknown.ts';
 import { LogError } from '../common/errors.ts';
 import type { StreamSource } from '../streams/calls.ts';
 import { warnUser } from '../streams/warning.ts';
-import { roundedIntegerIn } from '../values/longNumbers.ts';
 import { visible } from '../values/visible.ts';
 import type { WorkPlan } from './plan.ts';
 import { originOf, reasonOf, stackOf } from './reasons.ts';
@@ -41,7 +40,6 @@ export class Reporter {
   #cancelSummary: (() => void) | undefined;
   #isInOutage = false;
   #hasEnded = false;
-  #hasWarnedOfRounding = false;
 
   constructor(source: Pick<StreamSource, 'runtime' | 'nodes'>, plan: WorkPlan) {
     this.#source = source;
@@ -73,17 +71,6 @@ export class Reporter {
     nodes.notice(
       `${this.#plan.title}: ${whole}${cause === undefined ? '' : `: ${reasonOf(cause)}`}`,
       new Error(whole, { cause }),
-    );
-  }
-
-  /** Says once that the handler gets another number than its producer has sent. `json` is the response to a claim. */
-  warnOfRounding(json: string): void {
-    const digits = this.#hasWarnedOfRounding ? undefined : roundedIntegerIn(json);
-    if (digits === undefined) return;
-    this.#hasWarnedOfRounding = true;
-    this.warn(
-      `a value has the number ${digits.slice(0, 100)}, but the handler gets ${+digits}, because JavaScript rounds integers beyond ` +
-        `${Number.MAX_SAFE_INTEGER}. Make the producer send such numbers as strings. This is reported only once`,
     );
   }
 

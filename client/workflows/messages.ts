@@ -7,6 +7,7 @@
 
 import { asRecord } from '../../protocol/unknown.ts';
 import { isError } from '../runtime/realms.ts';
+import { exact, parseJson } from '../values/exact.ts';
 import type { Effect, Setbacks } from './instance.ts';
 import { isSeal, sealField } from './migration/oldRecords.ts';
 import { type Answers, isMismatch } from './mismatch.ts';
@@ -158,7 +159,7 @@ export function eventOf(message: Message, scope: ValueScope = {}, isJson = false
   const json = Object.fromEntries(Object.entries(message).filter(([field]) => !ownFields.includes(field)));
   const typed = message.$types && withTypes(json, message.$types, scope);
   if (typed && !isJson) return typed;
-  const event = typed ? plainJsonOf(typed, true) : JSON.parse(JSON.stringify(json));
+  const event = typed ? plainJsonOf(typed, true) : exact(parseJson(JSON.stringify(json)), 'the event');
   // Without its types, a task's error is a plain object.
   const { name, message: text } = asRecord(event.error);
   const isError = isReserved(event.type) && typeof name === 'string' && typeof text === 'string';

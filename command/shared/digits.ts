@@ -13,8 +13,9 @@ export const keepingDigits =
   (send = fetch): typeof fetch =>
   async (url, init) => {
     const response = await send(url, init);
-    const json = async () => JSON.parse(replaceLongNumbers(await response.text(), (digits) => `"${mark}${digits}"`));
-    return Object.assign(response, { json });
+    const original = response.text.bind(response);
+    const text = async () => replaceLongNumbers(await original(), (digits) => `"${mark}${digits}"`);
+    return Object.assign(response, { text });
   };
 
 /** Restores the numbers in a text that contains JSON. */

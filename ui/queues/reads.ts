@@ -1,5 +1,7 @@
 /** The calls that the pages of queues and schedules make. */
+
 import type { Envelope, StreamReadOptions } from '../../client/index.ts';
+import { readPages, sourceOf } from '../../client/raw.ts';
 import type { GroupDetailsJson } from '../../client/wire.ts';
 import { errorCode } from '../../protocol/unknown.ts';
 import { may } from '../access.ts';
@@ -25,8 +27,8 @@ export const meansMissing = (error: unknown): boolean =>
 export async function messagesOf(stream: string, count: number, options: StreamReadOptions) {
   const messages: Envelope<unknown>[] = [];
   try {
-    for await (const message of log.stream<unknown>(stream).read({ ...options, timeoutMs }))
-      if (messages.push(message) === count) break;
+    for await (const page of readPages(sourceOf(log), stream, { ...options, timeoutMs }, false))
+      for (const message of page.messages) if (messages.push(message) === count) return messages;
   } catch (error) {
     if (!meansMissing(error)) throw error;
   }

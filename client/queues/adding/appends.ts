@@ -3,7 +3,9 @@
 import { ownTimer } from '../../../database/schema/jobNames.ts';
 import { maxTimerBytes, maxUniqueBytes } from '../../common/limits.ts';
 import { byteLength } from '../../messages/write.ts';
+import { forJson } from '../../streams/calls.ts';
 import type { Append, Due, Schedule } from '../../types.ts';
+import { plainTime } from '../../values/times.ts';
 import { checkedHeaders, checkKey } from '../checks.ts';
 import { type JobMessage, type Layout, scheduleTtlSeconds, type WakeMessage } from '../layout.ts';
 import type { JobOptions, JobSettings, PreparedJob } from '../types.ts';
@@ -12,7 +14,8 @@ export const defaultPriority = 3;
 
 /** A job without an id of the caller's cannot be known, so its append needs no condition. */
 export function jobAppend(layout: Layout, value: unknown, options: JobOptions, newId: () => string): PreparedJob {
-  const { id = newId(), sequence, headers, tenant, priority, at, afterMs } = options;
+  const { id = newId(), sequence, headers, tenant, priority, afterMs } = options;
+  const at = plainTime(options.at);
   checkKey('id', id);
   if (sequence !== undefined) checkKey('sequence', sequence);
   if (at !== undefined && afterMs !== undefined) throw new TypeError('a job can have at or afterMs, not both');
@@ -22,8 +25,9 @@ export function jobAppend(layout: Layout, value: unknown, options: JobOptions, n
     headers: checkedHeaders(headers),
     id: sequence && id,
     sequence,
-    at,
-    after_ms: afterMs,
+    // The nodes refuse an invalid time, with the same error on every route.
+    at: at instanceof Date && Number.isNaN(+at) ? `${at}` : at,
+    after_ms: forJson(afterMs) as number | undefined,
     unique: options.unique,
   };
   const stream = layout.streamOf(id);

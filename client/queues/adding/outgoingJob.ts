@@ -1,6 +1,5 @@
 /** Fixes a job as it is at its call, because it may wait in the outbox while the caller changes its value. Pure. */
 import { byteLength } from '../../messages/write.ts';
-import { isDate } from '../../runtime/realms.ts';
 import type { OwnAppend } from '../../streams/shortcuts.ts';
 import { checkedCopy } from '../checks.ts';
 import type { Layout } from '../layout.ts';
@@ -24,12 +23,7 @@ const placeholder: readonly unknown[] = [0];
 export function outgoingJob(layout: Layout, value: unknown, options: JobOptions, newId: () => string): OutgoingJob {
   const { sequence, unique, at, afterMs } = options;
   if (sequence !== undefined || unique !== undefined || at !== undefined || afterMs !== undefined) {
-    const append = jobAppend(
-      layout,
-      checkedCopy(value),
-      isDate(at) ? withTime(options, new Date(+at)) : options,
-      newId,
-    );
+    const append = jobAppend(layout, checkedCopy(value), options, newId);
     return { id: append.id, stream: append.stream, append, item: undefined, length: JSON.stringify(append).length };
   }
   const { id, stream, values, tenant, priority, ifNew } = jobAppend(layout, value, options, newId);
@@ -42,10 +36,6 @@ export function outgoingJob(layout: Layout, value: unknown, options: JobOptions,
     : undefined;
   return { id, stream, append, item, length: (item ?? message).length + 1 };
 }
-
-/** The options may be the getters of a class, which a spread would lose. */
-const withTime = (options: JobOptions, at: Date): JobOptions =>
-  new Proxy({}, { get: (_, name) => (name === 'at' ? at : Reflect.get(options, name)) });
 
 function membersOf(object: object): string {
   const members = JSON.stringify(object).slice(1, -1);

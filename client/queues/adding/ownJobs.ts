@@ -5,6 +5,7 @@ import { withinSignals } from '../../runtime/waiting.ts';
 import type { StreamSource } from '../../streams/calls.ts';
 import { mayTake, reserveIn, type Taker, withTake } from '../../streams/shortcuts.ts';
 import type { CallOptions } from '../../types.ts';
+import { parseJson } from '../../values/exact.ts';
 import type { Ending } from '../ending.ts';
 import type { PreparedJob } from '../types.ts';
 import { addOne } from './adding.ts';
@@ -36,7 +37,7 @@ export class OwnJobs {
     if (!outcome) return undefined;
     return async ({ signal }) => {
       const json = await withinSignals(runtime, ownWorkMs, outcome, [signal, closing]);
-      return json ? { state: 'done', ...JSON.parse(json) } : undefined;
+      return json ? { state: 'done', ...parseJson(json) } : undefined;
     };
   }
 

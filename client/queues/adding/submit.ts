@@ -58,10 +58,11 @@ function add({ context, source, options, checking, duplicates }: AddCall, job: O
     orderKeys: isPlain ? noKeys : orderKeysOf([append]),
     weight: weightOf(1, length),
     shareable: { queue: context.layout.name, job, duplicates },
+    // An asynchronous schema replaces the job's append.
     write: (bounds) =>
       isPlain && context.ownJobs
-        ? context.ownJobs.add(source, append, bounds)
-        : addOne(source, append, bounds, duplicates),
+        ? context.ownJobs.add(source, job.append, bounds)
+        : addOne(source, job.append, bounds, duplicates),
   });
 }
 

@@ -1,7 +1,7 @@
 /** Stores the progress of a try that has timed out, unless a later try has begun, whose progress is the one that counts. */
 import type { LogError } from '../../common/errors.ts';
 import { appendAll, isMissing, isOvertaken, noOffset } from '../../streams/calls.ts';
-import { readStream } from '../../streams/reader.ts';
+import { readAll } from '../../streams/reader.ts';
 import type { Append } from '../../types.ts';
 import type { JobJson } from '../../wire.ts';
 import type { LeaseControl } from '../../workers/plan.ts';
@@ -29,7 +29,7 @@ export async function storeLateProgress(context: QueueContext, late: Try, append
 
 async function tailOf({ source }: QueueContext, stream: string): Promise<string> {
   try {
-    for await (const { offset } of readStream(source(), stream, { last: 1 }, false)) return offset;
+    for (const { offset } of await readAll(source(), stream, { last: 1 })) return offset;
   } catch (error) {
     if (!isMissing(error)) throw error;
   }

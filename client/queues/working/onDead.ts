@@ -15,10 +15,10 @@ import type { DeadLetter, Delivery } from '../../types.ts';
 import type { AttemptJson, JobJson } from '../../wire.ts';
 import type { GroupWork, LeaseControl } from '../../workers/plan.ts';
 import { reasonOf } from '../../workers/reasons.ts';
-import { validated } from '../checks.ts';
 import type { WorkerContext } from '../context.ts';
 import { isJob, type JobMessage } from '../layout.ts';
 import { askQueue } from '../requests.ts';
+import { validated } from '../schemas.ts';
 import type { DeadJob, QueueWorkerOptions } from '../types.ts';
 import { crashError } from './crashes.ts';
 

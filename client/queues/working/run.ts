@@ -6,8 +6,8 @@ import type { Runtime } from '../../runtime/runtime.ts';
 import { sleep, whenAborted } from '../../runtime/waiting.ts';
 import { appendAll } from '../../streams/calls.ts';
 import type { Append, Delivery } from '../../types.ts';
+import { storable } from '../../values/storable.ts';
 import type { LeaseControl } from '../../workers/plan.ts';
-import { checkJson } from '../checks.ts';
 import type { QueueContext } from '../context.ts';
 import { asJobError } from '../failures.ts';
 import { type JobMessage, lastAppend } from '../layout.ts';
@@ -127,11 +127,10 @@ export class Run {
     const warn = (error: unknown): void =>
       this.#lease.warn('goes on, but its progress was not stored', asJobError(layout.name, error));
     try {
-      checkJson(progress, 'progress');
+      this.#newestProgress = storable(progress, 'progress') ?? null;
     } catch (error) {
       return warn(error);
     }
-    this.#newestProgress = progress ?? null;
     const write = async (): Promise<void> => {
       this.#nextReport = undefined;
       const { recordId } = this.#facts;

@@ -3,11 +3,13 @@
 import { asRecord, errorCode } from '../../../protocol/unknown.ts';
 import { PermanentFailure } from '../../common/handlerErrors.ts';
 import type { Delivery } from '../../types.ts';
+import { exact } from '../../values/exact.ts';
+import { storable } from '../../values/storable.ts';
 import { Completion, type LeaseControl } from '../../workers/plan.ts';
 import { reasonOf } from '../../workers/reasons.ts';
-import { checkJson, validated } from '../checks.ts';
 import type { WorkerContext } from '../context.ts';
 import { isJob, type JobMessage } from '../layout.ts';
+import { validated } from '../schemas.ts';
 import type { JobHandler, QueueWorkerOptions } from '../types.ts';
 import type { Deadlocks, Slot } from './deadlocks.ts';
 import { type JobFacts, Run } from './run.ts';
@@ -48,15 +50,16 @@ export class Runner {
     if (failed) lease.observe({ failed });
     let slot: Slot | undefined;
     try {
+      checkExact(stored.value);
       if (schema) Object.assign(job, { value: await permanentIfInvalid(async () => validated(schema, stored.value)) });
       slot = this.#deadlocks.enter(lease, stored.sequence);
       const handling = slot.run(() => handle(job));
       noteStart();
       const result = await handling;
       if (run.isCancelled) return undefined;
-      checkResult(result, lease);
+      const storedResult = storableResult(result, lease);
       if (onDone) lease.observe({ failed, done: () => onDone(job, result as never) });
-      return new Completion(result, run.attached);
+      return new Completion(storedResult, run.attached);
     } catch (error) {
       run.hasFailed = true;
       if (run.isCancelled) return undefined;
@@ -78,10 +81,19 @@ const permanentIfInvalid = (validate: () => Promise<unknown>): Promise<unknown> 
     throw errorCode(error) === 'JOB_INVALID' ? new PermanentFailure(error.message) : error;
   });
 
-/** Another try would only repeat the job's effects. */
-function checkResult(result: unknown, lease: LeaseControl): void {
+/** No other try could read the value either. */
+export function checkExact(value: unknown, subject?: string): void {
   try {
-    checkJson(result, 'result');
+    exact(value, subject);
+  } catch (error) {
+    throw new PermanentFailure(reasonOf(error));
+  }
+}
+
+/** Another try would only repeat the job's effects. */
+function storableResult(result: unknown, lease: LeaseControl): unknown {
+  try {
+    return storable(result, 'result');
   } catch (error) {
     const problem = reasonOf(error);
     const reason = `the handler has run, but its ${problem.startsWith('result') ? problem : `result cannot be read: ${problem}`}`;

@@ -145,7 +145,7 @@ test('shows why a job waits, its progress and its error, without control charact
   );
 });
 
-test('prints long numbers with all their digits, and a worker says once that it rounds them', async (user) => {
+test('prints long numbers with all their digits', async (user) => {
   const queue = new QueueCalls({ port: Number(new URL(user.node.url).port) }, 'q');
   const exact =
     '{"id":1790000000000000123,"more":[-9007199254740993,0.12345678901234567890123,1e400,"\\" 1790000000000000123"]}';
@@ -159,24 +159,6 @@ test('prints long numbers with all their digits, and a worker says once that it 
   for (const line of ['a', 'a --json']) await prints(line);
   await queue.post('/complete', `{"receipt":"${receipt}","result":${spaced}}`);
   for (const line of ['a', 'a --json', 'a --wait', 'a --wait --json']) await prints(line);
-
-  const notices: string[] = [];
-  const log = connect(user.urls, { notice: (text) => notices.push(text) });
-  try {
-    log.queue('q').work(() => {});
-    const harmless = '[1790000000000000000, 0.30000000000000004, 1e+300, "is 1790000000000000999"]';
-    for (const value of [harmless, spaced, spaced]) {
-      const { id } = await queue.post('/jobs', `{"value":${value}}`);
-      await log.queue('q').job(`${id}`).result();
-    }
-  } finally {
-    await log.close();
-  }
-  assert.is(notices.length, 1, `${notices}`);
-  assert.match(
-    `${notices}`,
-    'queue q: a value has the number 1790000000000000123, but the handler gets 1790000000000000000',
-  );
 });
 
 test('cancels an unfinished job, and fails for a finished or unknown one', async (user, log) => {

@@ -2,6 +2,7 @@
  * Follows a job's stream of steps, and derives the steps with the same fold as the nodes. Unlike `GET …/steps`, this reads each message
  * only once, and tells how each child has ended.
  */
+import { readPages, sourceOf } from '../../../client/raw.ts';
 import { type Step, StepFold } from '../../../database/schema/stepEntries.ts';
 import { log } from '../../log.ts';
 import { meansMissing } from '../reads.ts';
@@ -25,10 +26,11 @@ export class StepReader {
   /** Abort a call before you make the next one. */
   async read(signal: AbortSignal): Promise<JobSteps> {
     try {
-      for await (const message of log.stream<unknown>(this.#stream).read({ after: this.#after, signal, timeoutMs })) {
+      const options = { after: this.#after, signal, timeoutMs };
+      for await (const { messages } of readPages(sourceOf(log), this.#stream, options, false)) {
         signal.throwIfAborted();
-        this.#fold.apply(message.value, message.time?.getTime());
-        this.#after = message.offset;
+        for (const { value, time } of messages) this.#fold.apply(value, time?.getTime());
+        this.#after = messages.at(-1)?.offset ?? this.#after;
       }
     } catch (error) {
       if (signal.aborted || !meansMissing(error)) throw error;
