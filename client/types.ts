@@ -127,7 +127,7 @@ export interface Log<T = string> extends Session<T> {
 export interface NamedStream<V> {
   /**
    * Appends one or more values atomically, and creates the stream if it is missing. Resolves with the stream's new tail, which is
-   * the offset of the last value. Retries never create a duplicate. Concurrent calls may be committed in any order.
+   * the offset of the last value. Retries never create a duplicate. A client's calls are committed in their order.
    */
   append(
     values: readonly V[],

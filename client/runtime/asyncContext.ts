@@ -9,25 +9,40 @@ import { isWorker } from './cloudflare.ts';
 /** Calls back at once, in a certain context. What the callback changes with `enterWith` does not reach the caller, or the next callback. */
 export type InContext = <R>(callback: () => R) => R;
 
+/** Takes the name of a stream or a prefix. The read must wait for the promise, if there is one, and must fail if this throws. */
+export type BeforeRead = (name: string) => Promise<unknown> | undefined;
+
+interface Storage<Value> {
+  run<R>(value: Value, callback: () => R): R;
+  getStore(): Value | undefined;
+}
+
 export interface AsyncContexts {
   /** Returns the function that runs callbacks in the context that is current now. */
   captureContext(): InContext;
   /** Runs what several callers share in the context of none. No API gives an empty context, so it is the one that has loaded the library. */
   readonly detached: InContext;
+  /** Tells a consumer of the reads that its handler makes (../workers/ownResults.ts). A platform without async contexts lacks it. */
+  readonly handlerReads?: Storage<BeforeRead> | undefined;
 }
 
-/** The part of `node:async_hooks` that we use. Unlike `createHook` or a storage of our own, it does not slow down promises. */
+/** The part of `node:async_hooks` that we use. Unlike `createHook`, it does not slow down promises. */
 export interface AsyncHooks {
   readonly AsyncResource: new (type: string) => { runInAsyncScope<R>(callback: () => R): R };
+  readonly AsyncLocalStorage: new () => Storage<BeforeRead>;
 }
 
-export function contextsOf({ AsyncResource }: AsyncHooks): AsyncContexts {
+export function contextsOf({ AsyncResource, AsyncLocalStorage }: AsyncHooks): AsyncContexts {
   const capture = (): InContext => {
     const captured = new AsyncResource('distributed-log');
     return (callback) => captured.runInAsyncScope(callback);
   };
   const detached = capture();
-  return { captureContext: isWorker ? () => whileUsable(capture(), detached) : capture, detached };
+  return {
+    captureContext: isWorker ? () => whileUsable(capture(), detached) : capture,
+    detached,
+    handlerReads: new AsyncLocalStorage(),
+  };
 }
 
 /** Ties an application's callback to the context in which it is being registered. */

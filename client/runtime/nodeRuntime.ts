@@ -1,5 +1,5 @@
 /** The runtime on Node. Its WebSockets come from the `ws` package and can carry headers. */
-import { AsyncResource } from 'node:async_hooks';
+import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks';
 import { userAgentHeader } from '../connection/userAgent.ts';
 import { contextsOf } from './asyncContext.ts';
 import { socketOpener } from './nodeSocket.ts';
@@ -13,7 +13,7 @@ const openBunSocket: OpenSocket = (url, headers) =>
 
 export const nodeRuntime: Runtime = {
   ...standardRuntime,
-  ...contextsOf({ AsyncResource }),
+  ...contextsOf({ AsyncResource, AsyncLocalStorage }),
   random: bufferedRandom,
   openSocket: 'Bun' in globalThis ? openBunSocket : socketOpener(),
   noteWorkerStart,

@@ -167,7 +167,9 @@ export class StreamReplica<S, E> implements Replica<S, E> {
     const turn = Promise.all(replicas.map((replica) => replica.#queue));
     const run = async (): Promise<S[]> => {
       const tries = new Attempts('write');
-      if (!(await deadlineOf(source, bounds).wait(turn, signal)))
+      // In a handler, the send must not be decided on a state that lacks the results of earlier messages.
+      const ownResults = replicas.map((replica) => runtime.handlerReads?.getStore()?.(replica.#stream));
+      if (!(await deadlineOf(source, bounds).wait(Promise.all([turn, ...ownResults]), signal)))
         throw signal?.aborted ? tries.aborted(signal.reason) : tries.late;
       for (let round = 0; ; round++) {
         let decisions: Decision<S>[];

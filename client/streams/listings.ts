@@ -2,6 +2,7 @@
 
 import { LogError } from '../common/errors.ts';
 import { callOptions, checkOptions } from '../common/options.ts';
+import { deadlineOf } from '../runtime/deadline.ts';
 import type {
   CallOptions,
   GroupStatus,
@@ -49,6 +50,8 @@ async function listTimers<V>(
 ): Promise<PendingTimer<V>[]> {
   checkOptions('timers', options, callOptions);
   const path = pathOf(stream).replace('stream', 'timers');
+  const ownResults = source.runtime.handlerReads?.getStore()?.(stream);
+  if (ownResults) await deadlineOf(source, options).wait(ownResults, options.signal);
   const timers: PendingTimer<V>[] = [];
   for (;;) {
     const query = new URLSearchParams({ after: timers.at(-1)?.name ?? '' });

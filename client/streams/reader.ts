@@ -104,8 +104,11 @@ function read<V, Item>(
     if (before !== undefined) query += `&before=${encodeURIComponent(before)}`;
     const times = timeParameter('since', since) + timeParameter('until', plainTime(options.until));
     query += times;
+    const deadline = deadlineOf(source, follows ? { timeoutMs: (options.timeoutMs ?? Infinity) + waitMs } : options);
+    const ownResults = !first && source.runtime.handlerReads?.getStore()?.(name);
+    if (ownResults) await deadline.wait(ownResults, ended.signal);
     const page = await ask(source, {
-      deadline: deadlineOf(source, follows ? { timeoutMs: (options.timeoutMs ?? Infinity) + waitMs } : options),
+      deadline,
       signal: ended.signal,
       tries: new Attempts('read'),
       firstTryMs: firstReadTryMs + waitMs,

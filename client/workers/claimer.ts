@@ -44,9 +44,9 @@ export class Claimer {
   }
 
   async #claim(leases: number): Promise<void> {
-    const { runtime, calls, work } = this.#context;
+    const { runtime, calls, work, ownResults } = this.#context;
     const { worker = '', concurrency: slots = 1 } = work.options;
-    const max = work.isSingle ? 1 : this.#lookAhead.leaseMessages;
+    const max = work.isSingle || ownResults?.areRead ? 1 : this.#lookAhead.leaseMessages;
     const sentAt = runtime.monotonicNow();
     this.#asked += leases;
     try {

@@ -8,6 +8,7 @@ import type { Lease } from '../wire.ts';
 import type { Callbacks } from './callbacks.ts';
 import type { Completions } from './completions.ts';
 import type { GroupCalls } from './groupCalls.ts';
+import type { OwnResults } from './ownResults.ts';
 import type { GroupWork, LeaseHost } from './plan.ts';
 import type { Reporter } from './reporter.ts';
 import type { Settlement } from './settlement.ts';
@@ -21,6 +22,8 @@ export interface LeaseContext {
   readonly calls: GroupCalls;
   readonly completions: Completions;
   readonly work: GroupWork;
+  /** Only the worker of a plain consumer group has this. */
+  readonly ownResults?: OwnResults | undefined;
   readonly handlerMs: number;
   /** Aborts when the worker begins to stop. */
   readonly stopping: Signal;

@@ -17,9 +17,10 @@ import { sliceMs } from '../common/limits.ts';
 import { StopWithSignal, within } from '../runtime/waiting.ts';
 import type { EncodedAppend } from '../streams/calls.ts';
 import type { Reservation } from '../streams/shortcuts.ts';
-import type { Lease } from '../wire.ts';
+import type { Lease, LeasedMessage } from '../wire.ts';
 import type { Held } from './context.ts';
 import { deliveryOf } from './delivery.ts';
+import { type OwnResults, writesTo } from './ownResults.ts';
 import type { LeaseControl, LeasedJob, Observer, Return, StoredAppends } from './plan.ts';
 import { readable } from './reasons.ts';
 import { needsShare } from './shares.ts';
@@ -60,6 +61,10 @@ export class LeaseRun implements LeaseControl {
   #interruption: { readonly reason: Error; byClose: boolean } | undefined;
   /** It is made only if a handler asks for it. */
   #stop: StopWithSignal | undefined;
+  /** The message whose handler has not returned yet. */
+  #current: LeasedMessage | undefined;
+  /** The streams and prefixes that handlers have read, and that have not been compared with the results yet. */
+  #reads: Set<string> | undefined;
 
   /** The first handler is called after the current function has returned. */
   constructor(held: Held) {
@@ -99,7 +104,7 @@ export class LeaseRun implements LeaseControl {
   async #handleAll(): Promise<void> {
     const held = this.#held;
     const { lease, settlement } = held;
-    const { runtime, inContext, work, handlerMs, stopping, closing, yielding } = held.context;
+    const { runtime, inContext, handlerMs, stopping, closing, yielding, ownResults } = held.context;
     if (needsShare(lease) && !(await held.confirmSuspect())) return this.#end();
     const isSuspect = needsShare(lease) || lease.alone;
     // A suspect has just been confirmed, however long it had to wait for that.
@@ -113,12 +118,14 @@ export class LeaseRun implements LeaseControl {
         this.#moveTo({ name: 'handling', deadline: now + handlerMs });
         settlement.hasBegun = true;
         this.starts?.expect(message);
-        const handling = inContext(() => work.handle(deliveryOf(message, this), this));
+        const handling = inContext(() => this.#handle(message));
         this.starts?.noteUnlessDelayed();
         const returned = await handling;
+        this.#current = undefined;
         if (this.#interruption) break;
         this.#moveTo(between);
         if (!settlement.keep(returned)) break;
+        if (ownResults && !settlement.isEmpty && this.#mayReadResults(ownResults)) break;
       }
     } catch (thrown) {
       const error = readable(thrown);
@@ -129,8 +136,39 @@ export class LeaseRun implements LeaseControl {
     this.#end();
   }
 
+  #handle(message: LeasedMessage): unknown {
+    const { runtime, work, ownResults } = this.#held.context;
+    const delivery = deliveryOf(message, this);
+    if (!ownResults || !runtime.handlerReads) return work.handle(delivery, this);
+    this.#current = message;
+    const beforeRead = (name: string) => (this.#current === message ? this.#beforeRead(name, ownResults) : undefined);
+    return runtime.handlerReads.run(beforeRead, () => work.handle(delivery, this));
+  }
+
+  #beforeRead(name: string, ownResults: OwnResults): Promise<unknown> | undefined {
+    const { settlement, claim } = this.#held;
+    this.#reads = (this.#reads ?? new Set<string>()).add(name);
+    if (!writesTo(settlement.results.returned, name)) return ownResults.untilWritten(name);
+    ownResults.areRead = true;
+    const text = `earlier results for ${name} must be written before it is read, so this message will be delivered again`;
+    const reason = new LogError('ABORTED', text);
+    if (this.#state.name === 'handling') this.interrupt(reason, claim.leaseMs);
+    throw reason;
+  }
+
+  /** Whether the next handler is likely to read the results so far. Where reads cannot be seen, any handler may. */
+  #mayReadResults(ownResults: OwnResults): boolean {
+    const { settlement, context } = this.#held;
+    ownResults.areRead ||=
+      !context.runtime.handlerReads ||
+      [...(this.#reads ?? [])].some((name) => writesTo(settlement.results.returned, name));
+    this.#reads = undefined;
+    return ownResults.areRead;
+  }
+
   /** Call it when no handler is running, and none is to begin. */
   #end(): void {
+    this.#current = undefined;
     if (this.#state.name === 'handling') this.#moveTo(between);
     if (this.#state.name !== 'ended') this.#moveTo(ended);
   }

@@ -82,7 +82,7 @@ export class Slots {
   }
 
   async #runAndSettle(held: HeldLease): Promise<void> {
-    const { runtime, work } = this.#context;
+    const { runtime, work, ownResults } = this.#context;
     const { settlement } = held;
     const run = held.begin();
     this.#waiting.delete(held);
@@ -90,9 +90,11 @@ export class Slots {
     await run.over;
     this.#owner.noteRunOver(runtime.monotonicNow());
     const settling = this.#owner.settle(held);
+    ownResults?.noteWrite(settlement, settling);
+    const hasUnseenReads = ownResults?.areRead && !runtime.handlerReads;
     // The next handler may read what this one has written, or must not begin because of its hold.
     if (settlement.hold) await this.#holdBack(held, settling);
-    else if (work.options.max === 1 || settlement.hasConditions) await settling;
+    else if (work.options.max === 1 || settlement.hasConditions || hasUnseenReads) await settling;
     // `concurrency` is a limit too, so a handler that goes on keeps its slot, even if its job is retried elsewhere.
     const overrun = run.overrun();
     if (overrun) await overrun;

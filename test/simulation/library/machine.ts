@@ -113,6 +113,7 @@ export class AppProcess {
       soon,
       captureContext: nodeRuntime.captureContext,
       detached: nodeRuntime.detached,
+      handlerReads: nodeRuntime.handlerReads,
       afterTurn: (callback) => void this.host.setTimer(0, callback),
       random: () => dice.next(),
       warn: (text) => journal.tell(`${name} prints: ${text}`),

@@ -27,6 +27,9 @@ export type StrikeName = (typeof strikeNames)[number];
 /** These are properties of the links, the jobs and the operator. */
 const conditionNames = ['slowLink', 'frameCap', 'noSockets', 'failingJobs', 'crashingJobs', 'operator'] as const;
 
+/** These are ways in which an application without a queue or a shop uses streams (appendOrder.ts, ledgers.ts). */
+const habitNames = ['unawaitedAppends', 'readingHandlers'] as const;
+
 /** These need a run that has bursts (aimedFaults.ts). */
 const batchFaultNames = ['batchFailover', 'batchAnswerLost', 'noBatches'] as const;
 /** These need a run that has a shop. */
@@ -78,6 +81,7 @@ export const stepFaultNames = ['steps', 'stepCancels', 'stepReplays', 'plainWork
 export const libraryFaultNames = [
   ...strikeNames,
   ...conditionNames,
+  ...habitNames,
   'highLamport',
   'compaction',
   ...batchFaultNames,
@@ -204,7 +208,10 @@ export function drawPlan(random: SeededRandom, wanted?: readonly LibraryFaultNam
   if (outbox.chance(0.1)) return { ...plan, faults: drawOutboxFaults(outbox) };
   if (steps.chance(0.2)) return { ...plan, faults: drawStepFaults(steps) };
   if (!plan.hasQueue)
-    return { ...plan, faults: [...drawn, ...takeFaultNames.filter(() => plan.hasShop && random.chance(0.6))] };
+    return {
+      ...plan,
+      faults: [...drawn, ...(plan.hasShop ? takeFaultNames : habitNames).filter(() => random.chance(0.6))],
+    };
   // Most of a queue's promises are about workers that end, so it meets those more often.
   const endings = (['deploy', 'kill'] as const).filter(() => random.chance(0.35));
   const aimed = batchFaultNames.filter((name) => plan.hasBursts && random.chance(name === 'noBatches' ? 0.15 : 0.4));

@@ -73,6 +73,8 @@ export const promises = {
   L65: 'a worker without steps never runs a job that has stored one',
   L66: 'a job with steps dies only if its handler throws or times out, or if its leases run out',
   L67: "a job's steps last as long as the job, also through a restore, and a dead job keeps them",
+  L68: "a client's appends to one stream, and a session's plain messages, are stored in the order of their calls, and where their answers say",
+  L69: "a handler's read includes the results of all earlier messages of its stream",
 } as const;
 export type PromiseId = keyof typeof promises;
 

@@ -15,6 +15,7 @@
  * - Bursts of jobs (queues/bursts.ts). Each job of a batch must end as it would have alone.
  * - Generated workflows (generatedWorkflows.ts). Each recorded step is compared with XState's own actors.
  * - Limits and schedules (limits.ts). They must hold while the nodes' clocks step.
+ * - Unawaited appends (appendOrder.ts), and handlers that read their own results (ledgers.ts).
  * - A shop (shortcuts/shop.ts). Its writes take the shortcuts `take` and `handled`.
  * - An embedded log (embedded/run.ts). Several processes share a folder, and are killed or frozen.
  * - Long absences (absences.ts). A client is idle for hours, or its machine sleeps.
@@ -37,6 +38,7 @@ import { TwinReader } from '../compaction/twinReader.ts';
 import { drawNearLimit } from '../leaps.ts';
 import { AbsenceRun } from './absences.ts';
 import { AimedFaults, type AimedTarget } from './aimedFaults.ts';
+import { AppendOrder } from './appendOrder.ts';
 import { batchKindOf } from './batches.ts';
 import { EmbeddedRun } from './embedded/run.ts';
 import { fastBytesPerSecond, healthyLink, maxFaultMs, strikes, type Target, workerLink } from './faults.ts';
@@ -46,6 +48,7 @@ import { group, Jobs, type JobValue, type Result, resultsStream } from './jobs.t
 import { JointWrites } from './jointWrites.ts';
 import { checkLostLease, checkRevokedLease } from './leaseChecks.ts';
 import type { EndedLease } from './leases.ts';
+import { Ledgers, ledgerGroup } from './ledgers.ts';
 import { Limits, limitedGroup } from './limits.ts';
 import { type AppProcess, Machine } from './machine.ts';
 import { Nodes } from './nodes.ts';
@@ -122,6 +125,7 @@ class Run implements Application, Target, AimedTarget {
   readonly replicas: Replicas;
   readonly workflows: Workflows;
   readonly limits: Limits;
+  readonly ledgers: Ledgers;
   readonly queues: Queues;
   readonly shop: Shop;
   readonly generated: GeneratedWorkflows;
@@ -135,6 +139,7 @@ class Run implements Application, Target, AimedTarget {
   readonly #shortcutRules: ShortcutRules;
   readonly #states: States;
   readonly #jointWrites: JointWrites;
+  readonly #appendOrder: AppendOrder;
   readonly #aimedFaults: AimedFaults;
   /** Starts nodes and injects faults. */
   readonly #supervisor: Host;
@@ -194,6 +199,8 @@ class Run implements Application, Target, AimedTarget {
     this.#shortcutRules = new ShortcutRules(this.journal, this.shop);
     this.#states = new States(this.journal);
     this.#jointWrites = new JointWrites(this.journal);
+    this.#appendOrder = new AppendOrder(this.journal);
+    this.ledgers = new Ledgers(this.journal);
     this.#aimedFaults = new AimedFaults(this, this.#root.fork('batch faults'));
     this.#checks = new JobChecks(this.plan, this.jobs, this.journal);
   }
@@ -284,6 +291,8 @@ class Run implements Application, Target, AimedTarget {
         plan.hasQueue && this.queues.produce(process, goesOn),
         plan.hasReplicas && this.replicas.use(process, goesOn),
         plan.hasJointWrites && this.#jointWrites.produce(process, goesOn),
+        plan.faults.includes('unawaitedAppends') && this.#appendOrder.produce(process, goesOn),
+        plan.faults.includes('readingHandlers') && this.ledgers.produce(process, goesOn),
       ]);
       isProducing = false;
     });
@@ -402,6 +411,9 @@ class Run implements Application, Target, AimedTarget {
     );
     this.#checks.checkOrder(operator);
     if (this.plan.hasJointWrites) await this.#jointWrites.check(observer);
+    if (this.plan.faults.includes('unawaitedAppends')) await this.#appendOrder.check(observer);
+    if (this.plan.faults.includes('readingHandlers') && (await this.#finishes(observer, ledgerGroup)))
+      await this.ledgers.check(observer);
     if (this.plan.hasLimits && (await this.#finishes(observer, limitedGroup))) await this.limits.check(observer);
     if (this.plan.hasQueue) await this.queues.check(observer);
     if (this.plan.hasReplicas) await this.replicas.check(observer);

@@ -4,6 +4,7 @@ import { LogError } from '../../../client/common/errors.ts';
 import type { Consumer } from '../../../client/types.ts';
 import type { GeneratedWorkflows } from './generatedWorkflows.ts';
 import { group, type Jobs, type JobValue } from './jobs.ts';
+import type { Ledgers } from './ledgers.ts';
 import type { Limits } from './limits.ts';
 import { type AppProcess, ampleMs, type Machine } from './machine.ts';
 import type { Plan } from './plan.ts';
@@ -19,6 +20,7 @@ export interface Application extends Deployment {
   readonly replicas: Replicas;
   readonly workflows: Workflows;
   readonly limits: Limits;
+  readonly ledgers: Ledgers;
   readonly queues: Queues;
   readonly shop: Shop;
   readonly generated: GeneratedWorkflows;
@@ -38,7 +40,7 @@ export class WorkerMachine extends SupervisedMachine {
   }
 
   protected override main(process: AppProcess): void {
-    const { plan, jobs, replicas, workflows, generated, limits, queues, shop } = this.#application;
+    const { plan, jobs, replicas, workflows, generated, limits, ledgers, queues, shop } = this.#application;
     const { journal } = this.machine.world;
     const goesOn = (): boolean => this.#application.isBusy && !process.isClosing;
     const watch = ({ done }: Consumer): unknown =>
@@ -50,6 +52,7 @@ export class WorkerMachine extends SupervisedMachine {
     if (plan.hasWorkflows) watch(workflows.work(process, this.version, plan.settings.leaseMs));
     if (plan.hasGeneratedWorkflows) watch(generated.work(process, this.version, plan.settings.leaseMs));
     if (plan.hasLimits) watch(limits.work(process));
+    if (plan.faults.includes('readingHandlers')) watch(ledgers.work(process, plan.settings.leaseMs));
     if (plan.hasQueue) watch(queues.work(process, () => this.kill(process)));
     if (plan.hasShop) shop.work(process, goesOn).forEach(watch);
     if (plan.hasReplicas) void replicas.use(process, goesOn);
