@@ -45,6 +45,13 @@ async function checkPages({ log, open }: QueuesWorld): Promise<void> {
     await goTo(page, `#queues/${place}`);
     await page.locator('.job-state', { hasText: text }).waitFor();
   }
+  const digits = '1790000000000000123';
+  await log
+    .queue('mail')
+    .add((JSON as JSON & { rawJSON(text: string): unknown }).rawJSON(digits), { id: 'long', afterMs: 3_600_000 });
+  await goTo(page, '#queues/mail/long');
+  await see(page, digits);
+  await log.queue('mail').job('long').cancel();
   await log.group('mail').pause();
   await goTo(page, '#queues/mail/18');
   await see(page, 'The queue is paused.');
