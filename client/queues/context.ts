@@ -4,11 +4,13 @@ import type { OwnJobs } from './adding/ownJobs.ts';
 import type { Ending } from './ending.ts';
 import type { Layout } from './layout.ts';
 import type { Schema } from './schemas.ts';
-import type { Job } from './types.ts';
+import type { Job, QueueOptions } from './types.ts';
 
 /** What every part of a queue needs: the names of its streams, and the client that reaches them. */
 export interface QueueContext {
   readonly layout: Layout;
+  /** It is undefined unless the application has set a limit. */
+  readonly keepFinished?: QueueOptions<unknown, unknown>['keepFinished'];
   /** Throws once the client is closed. */
   source(): WorkerSource;
   /** For the `catch` of a call. It words the error in terms of jobs. The entry point for browsers leaves it out. */
@@ -33,6 +35,4 @@ export interface QueueSettings {
 /** Only the full client fills in these fields (extras.ts). */
 export interface WorkerContext extends QueueContext {
   readonly schema?: Schema | undefined;
-  /** It is undefined unless the application has set it. */
-  readonly keepFinished?: { readonly seconds: number; readonly count: number } | undefined;
 }

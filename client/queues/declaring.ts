@@ -10,7 +10,7 @@ import type { QueueBody } from '../wire.ts';
 import type { QueueContext, QueueSettings, WorkerContext } from './context.ts';
 import { askQueue } from './requests.ts';
 
-/** For each client and queue, the time from which a producer declares it again. */
+/** For each client, and each queue with its limits, the time from which a producer declares it again. */
 const nextTimes = /* @__PURE__ */ new WeakMap<Nodes, Map<string, number>>();
 
 export const declareQueue = (
@@ -19,10 +19,26 @@ export const declareQueue = (
   settings: QueueBody = {},
 ): Promise<QueueSettings> => askQueue(context, { route: '', method: 'PUT', body: settings, expects: 'queue' }, options);
 
-/** Lets the client's next job declare the queue again. */
-export function forgetDeclaration(nodes: Nodes, queue: string): void {
-  nextTimes.get(nodes)?.delete(queue);
+/**
+ * Also raises the queue's limits to the producer's `keepFinished`, unless a worker of the same handle sets them. `refused` gets the
+ * queue's settings if the cluster is too old for that.
+ */
+export function declareAsProducer(
+  context: QueueContext,
+  options: CallOptions,
+  refused?: (context: QueueContext, queue: QueueSettings) => void,
+): Promise<unknown> {
+  const minimum = context.ownJobs ? undefined : context.keepFinished;
+  return declareQueue(context, options, minimum && { keep_at_least: minimum }).catch(async (error) => {
+    // A node of the previous release does not know the field.
+    if (!minimum || (error.code !== 'FORMAT_TOO_OLD' && error.code !== 'PARAMETER_INVALID')) throw error;
+    const queue = await declareQueue(context, options);
+    refused?.(context, queue);
+  });
 }
+
+/** Lets the client's next job declare its queue again. */
+export const forgetDeclarations = (nodes: Nodes): boolean => nextTimes.delete(nodes);
 
 /** Resolves with false, and creates nothing, if the queue has no streams. */
 export async function declareIfUsed(context: QueueContext, options: CallOptions): Promise<boolean> {
@@ -34,42 +50,52 @@ export async function declareIfUsed(context: QueueContext, options: CallOptions)
 
 /**
  * Runs a producer's write. A client's first one declares the queue at the same time, and so does one every few minutes. The write
- * neither waits for that nor depends on it, because the nodes also take over the jobs that were added earlier. If `declare`
- * resolves with false, a later write repeats this.
+ * neither waits for that nor depends on it, because the nodes also take over the jobs that were added earlier. If the
+ * declaration fails, a later write repeats it.
  */
 export function whileDeclaring<R>(
   context: WorkerContext,
   options: CallOptions,
   write: () => Promise<R>,
-  declare: (context: WorkerContext, bounds: CallOptions) => Promise<unknown> = declareQueue,
+  declare: (context: WorkerContext, bounds: CallOptions) => Promise<unknown> = declareAsProducer,
 ): Promise<R> {
   const source = context.source();
   const { nodes } = source;
   const { name } = context.layout;
+  const { keepFinished } = context;
+  const key = keepFinished ? `${name} ${keepFinished.seconds} ${keepFinished.count}` : name;
   const times = nextTimes.get(nodes) ?? new Map<string, number>();
   const now = source.runtime.monotonicNow();
   // The comparison is false for a queue that has no time yet.
-  if (now < (times.get(name) as number)) return write();
+  if (now < (times.get(key) as number)) return write();
   if (times.size > maxDeclaredQueues) times.clear();
-  nextTimes.set(nodes, times.set(name, now + redeclareAfterMs));
+  nextTimes.set(nodes, times.set(key, now + redeclareAfterMs));
   const bounds = withOneDeadline(source, {
     signal: options.signal,
     timeoutMs: Math.min(options.timeoutMs ?? source.timeoutMs, firstTryMs),
   });
-  const declaring = declare(context, bounds).then(
-    (isSettled) => isSettled && times.set(name, now + declarationLastsMs),
+  const lacksLimits = declare(context, bounds).then(
+    () => void times.set(key, now + declarationLastsMs),
     (error) => {
       // The write goes ahead, because its jobs can still run once the name or a group is free.
-      if (error.code !== 'GROUP_DIFFERS' && error.code !== 'GROUP_LIMIT') return;
-      times.set(name, Infinity);
+      if (error.code !== 'GROUP_DIFFERS' && error.code !== 'GROUP_LIMIT') return !!keepFinished;
+      times.set(key, Infinity);
       // A worker may have capacity for a queue that a producer has none for.
       const warning =
         error.code === 'GROUP_LIMIT'
           ? `the jobs of the queue ${name} must wait: ${error.message}. ${error.hint}`
           : `no worker can run the jobs of the queue ${name}: ${error.message}`;
       warnUser(source, warning);
+      return false;
     },
   );
   // The program may end as soon as its call has.
-  return write().then((result) => declaring.then(() => result));
+  return write().then(async (result) => {
+    // An outage that the write has outlasted must not cost its job the limits.
+    if (await lacksLimits)
+      await declare(context, withOneDeadline(source, { signal: options.signal, timeoutMs: firstTryMs })).catch(
+        () => {},
+      );
+    return result;
+  });
 }

@@ -8,7 +8,7 @@ import { jsonType, keyFor, type StreamSource, write } from '../streams/calls.ts'
 import type { CallOptions, DeleteQueueOptions, QueueContents, Session } from '../types.ts';
 import type { QueueDeletionBody, QueueDeletionStep } from '../wire.ts';
 import { checkQueueName } from './checks.ts';
-import { forgetDeclaration } from './declaring.ts';
+import { forgetDeclarations } from './declaring.ts';
 
 /**
  * Permanently deletes a queue with its jobs in all states, its dead letters, schedules and settings, and stops its workers. Resolves with
@@ -38,7 +38,7 @@ export async function deleteQueue<T>(
     cursor = step.cursor ?? undefined;
     options.progress?.(contentsOf(step));
   } while (cursor);
-  forgetDeclaration(source.nodes, name);
+  forgetDeclarations(source.nodes);
   return contentsOf(preview);
 }
 

@@ -1,5 +1,4 @@
 /** What the full client adds to a queue's calls. They work without it too, as they do in browsers. */
-import { defaultKeep } from '../../database/schema/jobNames.ts';
 import { isWorker } from '../runtime/cloudflare.ts';
 import type { CallOptions } from '../types.ts';
 import { type Adder, directAdder } from './adding/adder.ts';
@@ -7,25 +6,23 @@ import { distinctOf } from './adding/adding.ts';
 import { checkList } from './adding/listChecks.ts';
 import { outboxAdder } from './adding/submit.ts';
 import type { QueueContext, WorkerContext } from './context.ts';
-import { declareQueue } from './declaring.ts';
+import { declareAsProducer } from './declaring.ts';
 import { rethrowFor, withIndex } from './failures.ts';
 import { checkWithHints } from './optionHints.ts';
 import type { PreparedJob, QueueOptions } from './types.ts';
 import { waitAmongWorkers } from './waits.ts';
-import { checkCleanup, checkSchedule } from './warnings.ts';
+import { checkSchedule, warnOfCleanup } from './warnings.ts';
 
 /** Adds what workers and warnings need, and the wording of errors. The options have been checked. */
-function extend(context: QueueContext, { schema, keepFinished = {} }: QueueOptions<unknown, unknown>): WorkerContext {
-  const { seconds = defaultKeep.keepSeconds, count = defaultKeep.keepStreams } = keepFinished;
-  const isSet = (keepFinished.seconds ?? keepFinished.count) !== undefined;
+function extend(context: QueueContext, { schema }: QueueOptions<unknown, unknown>): WorkerContext {
   const rethrow = rethrowFor(context.layout.name);
-  return { ...context, rethrow, waitAmongWorkers, schema, keepFinished: isSet ? { seconds, count } : undefined };
+  return { ...context, rethrow, waitAmongWorkers, schema };
 }
 
-/** Declares a producer's queue, for all calls of its client. Resolves with false if it is too early to check the cleanup. */
-function declare(context: WorkerContext, options: CallOptions): Promise<boolean> {
+/** Declares a producer's queue, for all calls of its client. */
+function declare(context: WorkerContext, options: CallOptions): Promise<unknown> {
   const { nodes } = context.source();
-  return nodes.detached(() => declareQueue(context, options).then((queue) => checkCleanup(context, queue, options)));
+  return nodes.detached(() => declareAsProducer(context, options, warnOfCleanup));
 }
 
 const checkingAdder: Adder<PreparedJob> = {

@@ -32,8 +32,8 @@ export interface QueueOptions<Value, Delivered> {
   readonly schema?: StandardSchema<Value, Delivered> | undefined;
   /**
    * A finished job is deleted after `seconds`, or once `count` jobs have finished after it, but never within five seconds. The queue
-   * stores these limits, and only `work()` changes them, so set them in the workers. Raised limits hold for all jobs, and lowered ones
-   * for those that finish later. Default: one day, and 100,000.
+   * stores these limits. A worker sets them, but never below what a producer has asked for. Raised limits hold for all jobs, and lowered
+   * ones for those that finish later. Default: one day, and a count of 100,000 that jobs with your own `id` outlast.
    */
   readonly keepFinished?: { readonly seconds?: number | undefined; readonly count?: number | undefined } | undefined;
 }

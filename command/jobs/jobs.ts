@@ -13,13 +13,13 @@ import { askAndDelete } from './deleteQueue.ts';
 import { checkLength, jobOptionNames } from './jobInput.ts';
 import { planSend, showSteps } from './jobSteps.ts';
 import { planAdd, planForJob } from './oneJob.ts';
-import { pauseOrResume, planForMany } from './queueActions.ts';
+import { keepLess, pauseOrResume, planForMany } from './queueActions.ts';
 import { planList, showCounts } from './queueViews.ts';
 
 const adding = ['add', 'add-file'] as const;
 const filtering = ['list', 'retry', 'cancel'] as const;
 const forOneJob = ['steps', 'send'] as const;
-const actions = [...adding, ...filtering, ...forOneJob, 'pause', 'resume', 'clean', 'delete'] as const;
+const actions = [...adding, ...filtering, ...forOneJob, 'pause', 'resume', 'clean', 'keep-less', 'delete'] as const;
 type Action = (typeof actions)[number];
 
 const actionsOfOptions: Readonly<Record<string, readonly Action[]>> = {
@@ -41,6 +41,7 @@ export const jobs = clientCommand({
   --wait                wait without a timeout, and print the result as JSON; fails if the job is dead or cancelled
   --pause, --resume     stop or start giving the queue's jobs to workers
   --clean               delete the finished and cancelled jobs now, with their results; for dead letters, see group --clean
+  --keep-less           forget the keepFinished of producers, so that the next worker to start can set a lower one
   --delete              delete the queue with all its jobs, dead letters, schedules and settings; its workers stop
   --yes                 with --delete, do not ask for confirmation
   --json                print lines of JSON
@@ -77,7 +78,7 @@ To list, retry or cancel jobs:
 
 --retry and --cancel need IDs, --state or --tenant. For example: ${called} jobs mails --retry --state dead
 `,
-  flags: ['wait', 'replace', ...filtering, 'pause', 'resume', 'clean', 'delete', 'yes', 'steps'],
+  flags: ['wait', 'replace', ...filtering, 'pause', 'resume', 'clean', 'keep-less', 'delete', 'yes', 'steps'],
   values: [...adding, ...jobOptionNames, 'state', 'limit', 'send', 'data', 'event-id'],
   files: [0, Number.POSITIVE_INFINITY],
   keepsDigits: true,
@@ -148,6 +149,8 @@ function planFor(name: string, ids: readonly string[], action: Action | undefine
       return (context) => pauseOrResume(name, action, context);
     case 'clean':
       return (context) => clean(name, context);
+    case 'keep-less':
+      return (context) => keepLess(name, context);
     case 'delete':
       return (context) => askAndDelete(name, given.has('yes'), context);
     case 'retry':

@@ -14,7 +14,7 @@ import { called } from '../shared/called.ts';
 import { type CommandContext, type Work, wordsOf } from '../shared/clientCommand.ts';
 import { counted } from '../shared/counted.ts';
 import { ExitError } from '../shared/exitError.ts';
-import { type JobFilter, stepOfAction } from '../shared/queueCalls.ts';
+import { describeQueue, type JobFilter, stepOfAction } from '../shared/queueCalls.ts';
 import { orUnsure, StreamCalls } from '../shared/streamCalls.ts';
 import { filterIn } from './jobInput.ts';
 
@@ -109,4 +109,11 @@ export async function pauseOrResume(queue: string, action: 'pause' | 'resume', c
   if (streams.length === 0)
     context.warn(`Warning: the queue ${queue} has no jobs at all. Check its name with: ${called} jobs\n`);
   await context.report({ queue, paused: action === 'pause' }, `The queue ${queue} is ${action}d.`);
+}
+
+export async function keepLess(queue: string, context: CommandContext): Promise<void> {
+  const calls = new StreamCalls(context);
+  await describeQueue(calls, queue); // The next call would declare a missing queue.
+  await calls.send('PUT', `/v1/queues/${queue}`, { keep_at_least: null });
+  await context.report({ queue }, `The next worker of the queue ${queue} that starts can lower keepFinished.`);
 }

@@ -1,4 +1,5 @@
-/** Stores a worker's `keepFinished` in its queue, and says so if the jobs that have finished already are not affected. */
+/** Stores a worker's `keepFinished` in its queue, and says so if some jobs will be kept for longer. */
+import { defaultKeep } from '../../../database/schema/jobNames.ts';
 import type { CountedQueue } from '../../wire.ts';
 import type { WorkerSet } from '../../workers/plan.ts';
 import type { QueueSettings, WorkerContext } from '../context.ts';
@@ -7,20 +8,28 @@ import { askQueue } from '../requests.ts';
 
 export async function declareWithLimits(context: WorkerContext, { signal, warn }: WorkerSet): Promise<QueueSettings> {
   const options = { signal, timeoutMs: Infinity };
-  const wanted = context.keepFinished;
+  const { keepFinished, layout } = context;
   const before = await declareQueue(context, options);
-  if (!wanted) return before;
+  if (!keepFinished) return before;
 
-  const after = await declareQueue(context, options, { keep_finished: wanted });
+  const after = await declareQueue(context, options, { keep_finished: keepFinished });
+  const { seconds: wantedSeconds = defaultKeep.keepSeconds, count: wantedCount = defaultKeep.keepStreams } =
+    keepFinished;
+  const kept = { seconds: Infinity, count: Infinity, ...after.keep_finished };
+  if (kept.seconds > wantedSeconds || kept.count > wantedCount)
+    warn(
+      `finished jobs are kept for ${kept.seconds} seconds and ${kept.count} jobs, which is more than this worker's keepFinished, because ` +
+        `a producer has asked for that. If none needs it any more, run "distributed-log jobs ${layout.name} --keep-less", and restart a worker`,
+    );
   const { seconds = Infinity, count = Infinity } = before.keep_finished;
-  const isLowered = wanted.seconds < seconds || wanted.count < count;
+  const isLowered = kept.seconds < seconds || kept.count < count;
   // A queue that is not ready cannot count its jobs. It is new, or is being restored.
   const finished = isLowered && before.ready ? await countFinished(context, signal) : 0;
   if (finished > 0)
     warn(
-      `keepFinished was lowered from ${seconds} seconds and ${count} jobs to ${wanted.seconds} seconds and ${wanted.count} jobs. ` +
+      `keepFinished was lowered from ${seconds} seconds and ${count} jobs to ${kept.seconds} seconds and ${kept.count} jobs. ` +
         `That holds for later jobs, but not for the ${finished} that have finished already. ` +
-        `To delete all finished jobs now, run: distributed-log jobs ${context.layout.name} --clean`,
+        `To delete all finished jobs now, run: distributed-log jobs ${layout.name} --clean`,
     );
   return after;
 }

@@ -1,29 +1,63 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { floorFormat } from '../../../protocol/formats/logFormats.ts';
 import { asRecord } from '../../../protocol/unknown.ts';
+import { run } from '../../command/running.ts';
 import { untilTrue } from '../../support/waiting.ts';
-import { clientTests } from '../world.ts';
+import { clientTests, type World } from '../world.ts';
 
 const Warnings = suite('queues: warnings for a producer');
 const test = clientTests(Warnings);
 
+const week = 604_800;
+
+/** Starts a worker with these limits, and returns its notices. */
+async function deploy({ client }: World, keepFinished?: { readonly seconds: number }): Promise<string> {
+  const { log, notices } = client();
+  const queue = log.queue('q', { keepFinished });
+  const worker = queue.work(() => {});
+  await (await queue.add(0)).result();
+  await worker.stop();
+  return notices.join();
+}
+const settingsOf = async ({ cluster }: World): Promise<Readonly<Record<string, unknown>>> =>
+  asRecord(await (await fetch(`${cluster.nodes[0]?.url}/v1/queues/q`)).json());
+
 test(
-  'keepFinished gets a warning only once the workers are known to keep less',
-  async ({ log, client }) => {
+  "a producer's keepFinished raises the queue's limits, and no worker lowers them until an operator allows that",
+  async (world) => {
+    const { log, notices, cluster } = world;
+    await deploy(world, { seconds: 60 });
+    await log.queue('q').add(1);
+    await log.queue('q', { keepFinished: { seconds: week } }).add(2);
+    await log.queue('q', { keepFinished: { seconds: 5, count: 5 } }).add(3);
+    assert.is(await deploy(world), '');
+    assert.match(await deploy(world, { seconds: 60 }), /kept for 604800 seconds .* jobs q --keep-less/);
+    assert.equal([(await settingsOf(world)).keep_finished, notices], [{ seconds: week, count: 100_000 }, []]);
+
+    assert.is((await run([cluster.nodes[0]?.url as string], ['jobs', 'q', '--keep-less'])).code, 0);
+    await deploy(world, { seconds: 60 });
+    assert.equal((await settingsOf(world)).keep_finished, { seconds: 60, count: 100_000 });
+
+    log.queue('q', { keepFinished: { count: 200_000 } }).prepare(4);
+    await untilTrue('the raise', async () => asRecord((await settingsOf(world)).keep_finished).count === 200_000);
+  },
+  { nodes: 1 },
+);
+
+test(
+  'before the upgrade, a producer gets a warning if the queue keeps less than it asks for',
+  async (world) => {
     const warningsFor = async (seconds: number): Promise<string[]> => {
-      const { log, notices } = client();
+      const { log, notices } = world.client();
       await log.queue('q', { keepFinished: { seconds } }).add(1);
       return notices;
     };
-    assert.equal(await warningsFor(604_800), []);
-
-    const queue = log.queue('q', { keepFinished: { seconds: 172_800 } });
-    queue.work(() => {});
-    await (await queue.add(2)).result();
+    await deploy(world, { seconds: 172_800 });
     assert.equal(await warningsFor(172_800), []);
-    assert.match((await warningsFor(604_800)).join(), /after 172800 seconds .* where you call work/);
+    assert.match((await warningsFor(week)).join(), /after 172800 seconds .* upgrade.* where you call work/);
   },
-  { nodes: 1 },
+  { nodes: 1, node: { foundingFormat: floorFormat } },
 );
 
 test(
