@@ -1,7 +1,7 @@
 /**
  * The client's entry point for web pages. To stay small, it leaves out workers and listings, which pages rarely need. index.ts has them.
  *
- * It also gives no warnings about schedules or `keepFinished`. When a job is refused, the error has the same code, but may speak of
+ * It also accepts a schedule whose `at` is in the past. When a job is refused, the error has the same code, but may speak of
  * streams.
  */
 

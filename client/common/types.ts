@@ -25,7 +25,10 @@ export interface Append {
    * the stream as it is.
    */
   readonly keep?: boolean | undefined;
-  /** If this append creates the stream, it is deleted after this many seconds without a read or a write. Default: never. */
+  /**
+   * A new stream is deleted after this many seconds without a read or a write. Fails with STREAM_CONFLICT if the stream exists with
+   * another time to live. Default: never.
+   */
   readonly ttlSeconds?: number | undefined;
   /** Append only if these timers are pending. Otherwise fail with TIMER_NOT_PENDING. */
   readonly expectedTimers?: readonly string[] | undefined;

@@ -4,7 +4,6 @@ import { type defaultKeep, keyOf, queueNameOf } from '../../database/schema/jobN
 import { asRecord } from '../../protocol/unknown.ts';
 import type { StreamSource } from '../streams/calls.ts';
 import { listings } from '../streams/listings.ts';
-import { warnOfSchedules } from '../streams/scheduleWarnings.ts';
 import { warnUser } from '../streams/warning.ts';
 import type { Append, CallOptions } from '../types.ts';
 import type { QueueContext, QueueSettings } from './context.ts';
@@ -28,7 +27,6 @@ export function warnOfCleanup(context: QueueContext, { keep_finished: limits }: 
 /** Call this after a schedule was set. It never rejects. */
 export async function checkSchedule(source: StreamSource, append: Append, options: CallOptions): Promise<void> {
   const title = `the schedule ${JSON.stringify(keyOf(append.stream))} of the queue ${queueNameOf(append.stream)}`;
-  await warnOfSchedules(source, [append], options, title);
   if (append.tenant !== undefined) return;
   // A token may lack the right to read the stream.
   const [listed] = await listings

@@ -13,9 +13,9 @@ import { workOnQueue } from '../queues/working/worker.ts';
 import { bindContext } from '../runtime/asyncContext.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { TurnoverSet } from '../runtime/turnoverSet.ts';
+import { checkFirstRuns } from '../streams/firstRuns.ts';
 import { lifetime } from '../streams/lifetime.ts';
 import { listings } from '../streams/listings.ts';
-import { warnOfSchedules } from '../streams/scheduleWarnings.ts';
 import { noteTaken } from '../streams/shortcuts.ts';
 import type { Options } from '../types.ts';
 import { consume, drainWorkers, startWorkersAs } from '../workers/consumers.ts';
@@ -36,10 +36,9 @@ const announcing =
     return consumer;
   };
 
-const appendAll: Adder['appendAll'] = async (source, appends, options) => {
-  const offsets = await queueExtras.adder.appendAll(source, appends, options);
-  if (appends.some(({ timers }) => timers)) await warnOfSchedules(source, appends, options);
-  return offsets;
+const appendAll: Adder['appendAll'] = (source, appends, options) => {
+  const append = (): Promise<string[]> => queueExtras.adder.appendAll(source, appends, options);
+  return checkFirstRuns(source, appends, options)?.then(append) ?? append();
 };
 
 interface HostReach extends Pick<Reach, 'locate' | 'isEmbedded'> {

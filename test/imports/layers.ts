@@ -95,7 +95,6 @@ const rules: readonly Rule[] = [
   { of: 'client/xstate.ts', may: ['client/', 'xstate'] },
   { of: 'client/workflows/xstateVersion.ts', may: ['xstate'] },
   { of: 'client/workflows/', may: ['client/', 'xstate', 'devalue'] },
-  { of: 'client/streams/scheduleWarnings.ts', may: ['client/', 'croner'] }, // It is loaded only for a warning.
   { of: 'client/wire.ts', may: ['client/', 'api/'] },
   { of: 'client/queues/', may: ['client/', jobNames, jobWording] },
   { of: 'client/steps/', may: ['client/', jobNames, stepEntries, sha256] },

@@ -259,11 +259,11 @@ test('group --retry without a stream ends every back-off', async (user, log) => 
 
 test('an erased job leaves no attempts, no progress and no timer', async (user, log) => {
   await addRetrying(log, ['failed']);
-  assert.match(await printed(user, 'streams --erase jobs/q/failed'), 'and jobs/q/attempts/failed.');
+  assert.match(await printed(user, 'streams --erase jobs/q/failed --yes'), 'and jobs/q/attempts/failed.');
   for (const id of ['cancelled', 'delayed'])
     await user.succeeds(`jobs q --id ${id} --sequence s --after-ms 3600000 --add 1`);
   await user.succeeds('jobs q cancelled --cancel');
-  for (const id of ['cancelled', 'delayed']) await user.succeeds(`streams --erase jobs/q/${id}`);
+  for (const id of ['cancelled', 'delayed']) await user.succeeds(`streams --erase jobs/q/${id} --yes`);
   assert.equal(
     (await log.listStreams()).filter(({ messages, timers }) => messages > 0 || timers),
     [],

@@ -121,15 +121,6 @@ async function values(log) {
   await assert.rejects(log.queue('dates').add(structuredClone(new Date(Number.NaN))), /invalid date/);
 }
 
-/** The import of `croner` is the library's only dynamic one. */
-async function warnings(log, one) {
-  const texts = [];
-  const second = one.client.connect(log.url, { notice: (text) => texts.push(text) });
-  await second.queue('reports').schedule('daily', 1, { cron: '0 10 * * ? *' });
-  await second.close();
-  assert.match(texts.join(), /the next runs are at/);
-}
-
 async function serve(_log, one, other) {
   const folder = mkdtempSync(join(tmpdir(), 'served-'));
   const [port, peerPort] = process.env.FREE_PORTS.split(' ');
@@ -175,7 +166,7 @@ async function openLog(_log, one, other) {
   }
 }
 
-const scenarios = { errors, jobs, steps, workflows, replicas, values, warnings, serve, openLog };
+const scenarios = { errors, jobs, steps, workflows, replicas, values, serve, openLog };
 
 /** Runs the scenarios with these names against one test log. */
 async function run(one, other, names = Object.keys(scenarios)) {
