@@ -25,6 +25,13 @@ export interface Correction {
 
 export const corrections: readonly Correction[] = [
   {
+    reason: 'A first back-off above the maximum in the same call was accepted, and never applied.',
+    operations: ['putGroup', 'putQueue'],
+    label: /backoff_ms = /,
+    is: /^400 PARAMETER_INVALID\n/,
+    was: /^20[01]\n/,
+  },
+  {
     reason: 'The hint named the group QUEUE.dead, which is retired.',
     label: /^/,
     is: /still reading its existing jobs\. Try again in a moment\."/,
