@@ -93,7 +93,7 @@ function fromContainer(env: Environment, http: HttpClient): Credentials<AwsKeys>
     throw new StoreFailure(`${variable} must use https://, unless it names loopback or the agent of ECS or EKS`);
   const file = settingOf(env, 'AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE');
   const token = secretOf(env, 'AWS_CONTAINER_AUTHORIZATION_TOKEN');
-  const server = { name: 'the credentials agent', advice: `check that it is running, and ${variable}` };
+  const server = { name: 'the credentials agent', advice: `check that it is running, and ${variable}`, isLocal: true };
 
   return renewed("the container's role", async () => {
     const authorization = file ? await tokenInFile(file, 'AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE') : token;

@@ -12,6 +12,7 @@ function fromMetadataServer(address: URL, http: HttpClient): Credentials<string>
   const server = {
     name: 'the metadata server',
     advice: `outside Google Cloud, set ${fileVariable} and keep a fresh access token in that file. Key files are not supported`,
+    isLocal: true,
   };
   return renewed('the service account of this VM or pod', async () => {
     const [url, headers] = [new URL(below(address, tokenPath)), { 'metadata-flavor': 'Google' }];

@@ -11,6 +11,8 @@ export interface Server {
   readonly name: string;
   /** What to do if it cannot be reached. */
   readonly advice: string;
+  /** It gives credentials to whichever machine calls it, so no proxy may call it in this one's place. */
+  readonly isLocal?: boolean;
 }
 
 export interface Request {
@@ -88,9 +90,20 @@ function troubleOf(code: string, advice: string): string {
   return `cannot be reached (${code}): ${advice}`;
 }
 
+/** Node applies this setting only to its global agents. */
+function usesProxy({ env, execArgv }: NodeJS.Process): boolean {
+  const options = [...(env.NODE_OPTIONS?.split(' ') ?? []), ...execArgv];
+  const last = options.findLast((option) => /^--(no-)?use-env-proxy$/.test(option));
+  return last ? last === '--use-env-proxy' : env.NODE_USE_ENV_PROXY === '1';
+}
+
+const pooling = { keepAlive: true, maxFreeSockets: 8, timeout: idleMs };
+
 export class HttpClient {
-  readonly #plain = new HttpAgent({ keepAlive: true, maxFreeSockets: 8, timeout: idleMs });
-  readonly #secure = new HttpsAgent({ keepAlive: true, maxFreeSockets: 8, timeout: idleMs });
+  readonly #proxyEnv = usesProxy(process) ? process.env : undefined;
+  readonly #plain = new HttpAgent({ ...pooling, proxyEnv: this.#proxyEnv });
+  readonly #secure = new HttpsAgent({ ...pooling, proxyEnv: this.#proxyEnv });
+  readonly #direct = new HttpAgent(pooling);
   readonly #silenceMs: number;
   #isClosed = false;
 
@@ -114,6 +127,7 @@ export class HttpClient {
     this.#isClosed = true;
     this.#plain.destroy();
     this.#secure.destroy();
+    this.#direct.destroy();
   }
 
   /** Returns `stale` if the server had closed the idle connection that the request was sent on. */
@@ -130,7 +144,8 @@ export class HttpClient {
     const silenceMs = this.#silenceMs * (1 + bodyBytes / 2 ** 23);
 
     return new Promise((resolve, reject) => {
-      const [begin, agent] = url.protocol === 'https:' ? [https, this.#secure] : [http, this.#plain];
+      const plain = server.isLocal ? this.#direct : this.#plain;
+      const [begin, agent] = url.protocol === 'https:' ? [https, this.#secure] : [http, plain];
       const request = begin(url, { method, headers, agent });
       let [movedAt, movedBytes, hasAnswer, isSending] = [startedAt, 0, false, false];
       let deadline: NodeJS.Timeout | undefined;
@@ -143,7 +158,8 @@ export class HttpClient {
         if (outcome instanceof StoreFailure) reject(outcome);
         else resolve(outcome);
       };
-      const fail = (trouble: string): void => finish(new StoreFailure(`${server.name} at ${url.origin} ${trouble}`));
+      const who = `${server.name} at ${url.origin}${this.#proxyEnv && agent !== this.#direct ? ', or its proxy,' : ''}`;
+      const fail = (trouble: string): void => finish(new StoreFailure(`${who} ${trouble}`));
       const onError = ({ code = 'unknown error' }: NodeJS.ErrnoException): void => {
         if (this.#isClosed) finish(closed());
         else if (isReset(code) && request.reusedSocket && !hasAnswer) finish('stale');
