@@ -266,6 +266,7 @@ export const nodeMachine = setup({
   initial: 'recovering',
   on: {
     'store.failed': { actions: { type: 'fail', params: ({ event }) => event.reason } },
+    'founding.refused': { actions: { type: 'fail', params: ({ event }) => event.reason } },
     'xstate.error.actor.*': {
       actions: { type: 'fail', params: ({ event }) => `${event.actorId}: ${describeFailure(event.error)}` },
     },
@@ -388,6 +389,7 @@ export function createNode(options: NodeOptions): Node {
     past: null,
     about: { release: '', address: '' },
     foundingFormat: newestFormat,
+    objectionToFounding: null,
     ...options,
     voters: [...options.voters].sort((a, b) => a - b),
     ports: { ...options.ports, disk: timedDisk.port, log: record.log },

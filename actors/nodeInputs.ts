@@ -49,6 +49,8 @@ export interface NodeOptions {
   readonly about?: About;
   /** The newest log format in which a cluster begins if this node founds it. Tests lower it to run in the floor format (R40). */
   readonly foundingFormat?: number;
+  /** Why this node must not found a cluster. It may still join one. */
+  readonly objectionToFounding?: string | null;
   /** Called once if the node cannot continue. It must end the process. */
   readonly failed?: (reason: string) => void;
   /** Called for every event that is delivered to an actor. */
@@ -174,6 +176,7 @@ export const formationInput = (context: NodeContext) => ({
   configuration: logOf(context).configurations.newest,
   about: context.about,
   foundingFormat: context.foundingFormat,
+  objectionToFounding: context.objectionToFounding,
   priority: context.priority,
   memoryLost: recoveredOf(context).memoryLost,
   clock: context.ports.clock,

@@ -56,6 +56,8 @@ export interface Config {
   /** The ids of all voters, including this node, in ascending order. */
   readonly voters: readonly number[];
   readonly dataDir: string;
+  /** Whether `dataDir` follows from the node's id, because nobody has named a folder. */
+  readonly isDataDirDefault?: boolean;
   /** A file that must exist in `dataDir` for the node to start, or null if none is required. */
   readonly dataMarker: string | null;
   readonly logDir: string;
@@ -150,6 +152,7 @@ export function readConfig(env: Environment, readText: ReadText): ConfigOutcome 
     peers: Object.freeze(peers.map((peer) => Object.freeze(peer))),
     voters: Object.freeze(voters),
     dataDir: reader.text('DATA_DIR') ?? `data/${nodeId}`,
+    isDataDirDefault: reader.text('DATA_DIR') === undefined,
     dataMarker: reader.text('DATA_MARKER') ?? null,
     logDir: reader.text('LOG_DIR') ?? 'logs',
     logLevel: reader.word('LOG_LEVEL', levels, 'info'),

@@ -2,13 +2,18 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { identityName } from '../protocol/formats/fileNames.ts';
-import { decodeSlot, slotBytes } from '../protocol/formats/identityRecord.ts';
+import { decodeSlot, type Identity, slotBytes } from '../protocol/formats/identityRecord.ts';
 
 /** The id of the node whose data is in this folder, if that can be read. */
-export function ownerOf(folder: string): number | undefined {
+export const ownerOf = (folder: string): number | undefined => identityIn(folder)?.nodeId;
+
+/** Whether the folder is known to belong to a cluster. */
+export const isBound = (folder: string): boolean => typeof identityIn(folder)?.clusterId === 'string';
+
+function identityIn(folder: string): Identity | undefined {
   try {
     const slot = decodeSlot(readFileSync(join(folder, identityName)).subarray(0, slotBytes));
-    return typeof slot === 'object' ? slot.identity.nodeId : undefined;
+    return typeof slot === 'object' ? slot.identity : undefined;
   } catch {
     return undefined;
   }

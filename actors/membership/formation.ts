@@ -44,6 +44,7 @@ export interface FormationInput {
   readonly configuration: Configuration;
   readonly about: About;
   readonly foundingFormat: number;
+  readonly objectionToFounding?: string | null;
   readonly priority: number;
   readonly memoryLost: boolean;
   readonly clock: Pick<Clock, 'now'>;
@@ -267,7 +268,9 @@ export const formation = setup({
         tellLink({ self, system }, peer, { type: 'hello.refused', key: connection, reason: judgement.reason });
     },
     draw: enqueueActions(({ context, enqueue, self, system }) => {
-      const { identity, random, handshakes, foundingFormat } = context;
+      const { identity, random, handshakes, foundingFormat, objectionToFounding } = context;
+      if (objectionToFounding)
+        return enqueue(() => tell({ self, system }, 'node', { type: 'founding.refused', reason: objectionToFounding }));
       const roster: Roster = new Map(
         identity.membership.map((id) => [id, handshakes.get(id)?.hello.incarnation ?? identity.incarnation]),
       );

@@ -606,6 +606,7 @@ export interface Recovered {
 export type NodeEvent =
   | { readonly type: 'store.recovered'; readonly recovered: Recovered }
   | { readonly type: 'store.failed'; readonly reason: string }
+  | { readonly type: 'founding.refused'; readonly reason: string }
   /** A peer has dialled this node. It may be one that we have no link for yet. */
   | { readonly type: 'peer.called'; readonly key: ConnectionKey; readonly connection: Connection }
   /** Current or former voters that this node should connect to. */

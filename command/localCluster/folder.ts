@@ -95,10 +95,23 @@ function prepare(plan: Plan, options: ClusterOptions): Preparation {
       reason: `${options.dataDir} holds a cluster of nodes ${record.ids.join(', ')}, which does not match these options. Start it with --nodes ${record.ids.length}, add --fresh to remove it, or choose another folder with --data`,
     };
   }
+  const emptyLog = options.dataDir === plan.launcher.defaults.dataDir && emptyLogWarning(options.dataDir, ids);
+  if (emptyLog && !options.fresh && !options.memory) {
+    return {
+      kind: 'refused',
+      reason: `${emptyLog}. To go on with that, start the cluster with its old --port. To begin a new log, choose another folder with --data`,
+    };
+  }
   const isNew = !existsSync(options.dataDir); // The archive may be inside it.
   const { archiveDir } = options;
   const archiveRefusal = archiveDir === null ? undefined : makeArchiveFolder(archiveDir, plan);
   if (archiveRefusal !== undefined) return { kind: 'refused', reason: archiveRefusal };
+  if (options.fresh && archiveDir !== null && readdirSync(archiveDir).length > 0) {
+    return {
+      kind: 'refused',
+      reason: `--fresh would begin a new log beside the archived one: delete ${archiveDir}, or choose another folder with --archive`,
+    };
+  }
   if (options.fresh || logIsGone) {
     const refusal = removeFolders(folders);
     if (refusal !== undefined) return { kind: 'refused', reason: refusal };
@@ -106,8 +119,6 @@ function prepare(plan: Plan, options: ClusterOptions): Preparation {
       const why = options.fresh ? '' : ': the log was in memory only and is gone, so the cluster starts afresh';
       said.push(`removed ${folders.join(', ')}${why}`);
     } else if (options.fresh) said.push('nothing to remove');
-    if (archiveDir !== null && readdirSync(archiveDir).length > 0)
-      said.push(`kept the archive in ${archiveDir}; the new cluster starts its own timeline there`);
   }
 
   mkdirSync(dirname(plan.secretFile), { recursive: true, mode: privateFolder });

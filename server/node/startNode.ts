@@ -30,11 +30,12 @@ import { WebSocketLinks } from '../../transport/webSocketLinks.ts';
 import { NodeChaos } from '../chaos/chaos.ts';
 import { CuttableLinks } from '../chaos/cuttableLinks.ts';
 import { type Config, hasToken, loopbackSecret } from '../config.ts';
-import { emptyLogWarning, ownerOf } from '../dataFolders.ts';
+import { emptyLogWarning, isBound, ownerOf } from '../dataFolders.ts';
 import type { Logger } from '../logging/logger.ts';
 import { messageOf } from '../messageOf.ts';
 import { release } from '../release.ts';
 import { StartFault } from '../startFault.ts';
+import { objectionOfArchive } from './archivedLog.ts';
 import { CredentialFiles, clearTextWarning } from './credentialFiles.ts';
 import { HistoryInFolder } from './historyFile.ts';
 import { roomForClients } from './openFiles.ts';
@@ -101,6 +102,10 @@ export async function startNode(
       }
     }
   };
+  const refuse = async (event: string, message: string): Promise<never> => {
+    await close();
+    throw new StartFault(event, message);
+  };
   const step = async <T>(event: string, act: () => T | Promise<T>, advice: string): Promise<T> => {
     try {
       return await act();
@@ -141,6 +146,18 @@ export async function startNode(
       `. DATA_MARKER requires this file: is the disk for ${dataDir} mounted? On a new disk, create the file yourself`,
     );
   }
+  const isNamedById = basename(dataDir) === `${config.nodeId}`;
+  const emptyLog = isNamedById && emptyLogWarning(dirname(dataDir), [config.nodeId, ...config.voters]);
+  if (emptyLog) {
+    const message = `${emptyLog}. To go on with that, start the node with its old NODE_ID`;
+    if (config.isDataDirDefault) await refuse('other_data_found', `${message}. To begin a new log, set DATA_DIR`);
+    logger.write('warn', 'other_data_found', message);
+  }
+  // Only the lowest id founds a cluster (R25).
+  const mayFound = config.nodeId === Math.min(...config.voters) && !isBound(dataDir);
+  const objectionToFounding = archive && mayFound ? await objectionOfArchive(archive) : null;
+  // A node with peers may still find their cluster. One without peers leaves its folder empty, for the restore.
+  if (objectionToFounding && config.peers.length === 0) await refuse('archive_refused', objectionToFounding);
   const failed = (reason: string): void => {
     folder.abandon();
     (on.failed ?? throwUncaught)(reason);
@@ -165,10 +182,6 @@ export async function startNode(
   if (fileSystem.forgets !== null && !config.memory) {
     logger.write('warn', 'disk_may_forget', `a power cut may lose the data in ${dataDir}: ${fileSystem.forgets}`);
   }
-  const isNamedById = basename(dataDir) === `${config.nodeId}`;
-  const emptyLog = isNamedById && emptyLogWarning(dirname(dataDir), [config.nodeId, ...config.voters]);
-  if (emptyLog)
-    logger.write('warn', 'other_data_found', `${emptyLog}. To go on with that, start the node with its old NODE_ID`);
 
   const links = new WebSocketLinks({
     self: config.nodeId,
@@ -224,6 +237,7 @@ export async function startNode(
     memory: config.memory,
     compacts: config.compaction ?? true,
     autoVote: config.autoVote,
+    objectionToFounding,
     ...(on.failed && { failed }),
     past: historyResponder(incidentHistory),
     ports: {

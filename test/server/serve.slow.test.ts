@@ -1,7 +1,10 @@
 /** What a program can rely on when `serve` resolves. */
-import { mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { execFile } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { promisify } from 'node:util';
 import * as assert from 'uvu/assert';
 import type { NodeFacade } from '../../actors/facade.ts';
 import type { Clock } from '../../actors/ports.ts';
@@ -14,6 +17,7 @@ import { untilWritable } from '../../server/writable.ts';
 import { VirtualClock } from '../../testing/virtualClock.ts';
 import { freePort } from '../../tools/harness/ports.ts';
 import { isSoak } from '../support/seeds.ts';
+import { untilTrue } from '../support/waiting.ts';
 import { worldSuite } from '../support/worldSuite.ts';
 
 const silent: Logger = {
@@ -29,11 +33,11 @@ const Serve = worldSuite((test: (folder: string) => Promise<void>) => () => {
   return test(folder).finally(() => rmSync(folder, { recursive: true }));
 })('serve');
 
-async function configFor(folder: string, nodes = 1): Promise<Config> {
+async function configFor(folder: string, nodes = 1, more = {}): Promise<Config> {
   const peers: string[] = [];
   for (let id = 1; id <= nodes; id++) peers.push(`${id}@127.0.0.1:${await freePort()}`);
   const variables = { NODE_ID: '1', PORT: `${await freePort()}`, PEERS: peers.join(), DATA_DIR: folder };
-  const config = readConfig(variables, () => '');
+  const config = readConfig({ ...variables, ...more }, () => '');
   if ('faults' in config) throw new Error(JSON.stringify(config.faults));
   return config.ok;
 }
@@ -83,26 +87,73 @@ Serve('finds the limit on open files without a report, which would look up names
   }
 });
 
-Serve('a changed id leaves the old folder as it is, and names it when it starts an empty log', async (folder) => {
-  const config = await configFor(join(folder, '1'));
-  await (await serve(config, silent)).stop();
-  const history = (): string => readFileSync(join(folder, '1', 'diary'), 'utf8');
-  const before = history();
+Serve(
+  'a changed id leaves the old folder as it is, and starts an empty log only in a folder that was named',
+  async (folder) => {
+    const config = await configFor(join(folder, '1'));
+    await (await serve(config, silent)).stop();
+    const history = (): string => readFileSync(join(folder, '1', 'diary'), 'utf8');
+    const before = history();
 
-  const renamed = { ...config, nodeId: 2, voters: [2] };
-  assert.match(await serve(renamed, silent, { failed: () => {} }).then(String, String), /belongs to node 1/);
-  assert.is(history(), before);
+    const renamed = { ...config, nodeId: 2, voters: [2] };
+    assert.match(await serve(renamed, silent, { failed: () => {} }).then(String, String), /belongs to node 1/);
+    assert.is(history(), before);
 
-  const lines: string[] = [];
-  const logger: Logger = {
-    ...silent,
-    write: (_level, event, text) => void (event === 'other_data_found' && lines.push(text)),
-  };
-  for (let start = 0; start < 2; start++)
-    await (await serve({ ...renamed, dataDir: join(folder, '2') }, logger)).stop();
-  assert.is(lines.length, 1);
-  assert.match(lines.join(), `there is data in ${join(folder, '1')}`);
-});
+    const unnamed = { ...renamed, dataDir: join(folder, '2'), isDataDirDefault: true };
+    assert.match(await serve(unnamed, silent).then(String, String), /there is data in .* old NODE_ID.* set DATA_DIR/);
+    assert.equal(readdirSync(folder), ['1']);
+
+    const lines: string[] = [];
+    const logger: Logger = {
+      ...silent,
+      write: (_level, event, text) => void (event === 'other_data_found' && lines.push(text)),
+    };
+    for (let start = 0; start < 2; start++)
+      await (await serve({ ...renamed, dataDir: join(folder, '2') }, logger)).stop();
+    assert.is(lines.length, 1);
+    assert.match(lines.join(), `there is data in ${join(folder, '1')}`);
+  },
+);
+
+Serve(
+  'a node that has lost its data begins no empty log beside its archive, or beside one that it cannot read',
+  async (folder) => {
+    const bucket = join(folder, 'bucket');
+    const data = join(folder, 'data');
+    const config = await configFor(data, 1, { ARCHIVE_URL: pathToFileURL(bucket).href });
+    const refusal = (): Promise<string> => serve(config, silent, { failed: () => {} }).then(String, String);
+    writeFileSync(bucket, '');
+    assert.match(await refusal(), 'the archive cannot be checked');
+    rmSync(bucket);
+    mkdirSync(bucket);
+    const node = await serve(config, silent);
+    await untilTrue('the log is archived', () => node.facade.status().archive?.lagSeconds === 0);
+    await node.stop();
+    await (await serve(config, silent)).stop();
+
+    rmSync(data, { recursive: true });
+    const timelines = readdirSync(bucket);
+    assert.match(await refusal(), /holds a log.*archive restore/);
+    assert.equal(readdirSync(folder), ['bucket']);
+
+    // A node with peers can tell only once it has met them, and has an identity from then on.
+    const peers = (await Promise.all([1, 2, 3].map(async (id) => `${id}@127.0.0.1:${await freePort()}`))).join();
+    const settingsOf = (id: number) => ({
+      NODE_ID: `${id}`,
+      PEERS: peers,
+      DATA_DIR: join(folder, `node${id}`),
+      ARCHIVE_URL: pathToFileURL(bucket).href,
+    });
+    const others = await Promise.all([2, 3].map(async (id) => serve(await configFor('', 1, settingsOf(id)), silent)));
+    const program = join(import.meta.dirname, '../../scripts/serve.ts');
+    const options = { env: { ...settingsOf(1), PORT: `${await freePort()}` }, cwd: folder, timeout: 60_000 };
+    const exit = () => promisify(execFile)(process.execPath, [program], options).then(String, String);
+    const exits = [await exit(), await exit()];
+    await Promise.all(others.map((other) => other.stop()));
+    for (const words of exits) assert.match(words, /holds a log.*archive restore/);
+    assert.equal(readdirSync(bucket), timelines);
+  },
+);
 
 Serve('a node with peers waits neither for them nor for its log', async (folder) => {
   const node = await serve(await configFor(folder, 3), silent);

@@ -14,6 +14,7 @@ import {
   startCommand,
 } from '../../../command/localCluster/plan.ts';
 import { quoted } from '../../../command/localCluster/shell.ts';
+import { encodeSlot } from '../../../protocol/formats/identityRecord.ts';
 import { readConfig } from '../../../server/config.ts';
 
 const Arguments = suite('cluster arguments');
@@ -207,12 +208,15 @@ const nodeFolder = (data: string, id: number, ...files: string[]): void => {
   for (const file of files) writeFileSync(join(data, `${id}`, file), '');
 };
 
-Folder('for the archive is created, passed to the nodes, and kept by --fresh', () => {
+Folder('for the archive is created, passed to the nodes, and never shared with a --fresh log', () => {
   const { prepare, data } = aFolder();
   const archive = join(data, 'my archive');
   assert.is(prepare('--archive', archive), 'ready: ');
   writeFileSync(join(archive, 'object'), '');
-  assert.match(prepare('--archive', archive, '--fresh'), `kept the archive in ${archive}`);
+  assert.match(
+    prepare('--archive', archive, '--fresh'),
+    /^refused: --fresh would begin a new log beside the archived one/,
+  );
   assert.ok(existsSync(join(archive, 'object')));
   assert.match(prepare('--archive', join(data, '8001', 'a')), /^refused: .* data folder of node 8001/);
   assert.match(prepare('--archive', join(archive, 'object')), /^refused: --archive: .*choose another folder$/);
@@ -232,6 +236,22 @@ Folder('that is unusable is refused with a reason; an unusable log folder gets a
   assert.match(prepare(), /^refused: (EEXIST|ENOTDIR): .*: choose another folder$/);
   const [line = ''] = warningsOf(planOf(options, join(data, 'logs')), { ...options, memory: true });
   assert.match(line, /^log files cannot be written: (EEXIST|ENOTDIR): .*: choose another folder$/);
+});
+
+Folder('that nobody has named gets no second log when the port changes', () => {
+  const { data } = aFolder();
+  const identity = { clusterId: null, nodeId: 8001, incarnation: '0'.repeat(16), roster: null, membership: [8001] };
+  const slot = encodeSlot({
+    sequence: 1,
+    identity: { ...identity, promised: 0, promisedTo: null, boot: 1, damaged: false },
+  });
+  nodeFolder(data, 8001);
+  writeFileSync(join(data, '8001', 'identity'), slot);
+  const options = optionsOf('--data', data, '--port', '8101');
+  const plan = planOf(options, 'logs');
+  const launcher = { ...plan.launcher, defaults: { ...plan.launcher.defaults, dataDir: data } };
+  assert.is(prepareFolder({ ...plan, launcher }, options).kind, 'refused');
+  assert.is(prepareFolder(plan, options).kind, 'ready');
 });
 
 Folder('gets one lasting secret that only its owner can read', () => {
