@@ -5,6 +5,7 @@
  *   the leader   uploader.ts   writes deltas and chunks
  *                inspector.ts  looks whether the chunks are still there, and allows trims
  *                cleaner.ts    deletes deltas and expired chunks
+ *                rebaser.ts    replaces old chunks with compacted copies
  *
  * No write waits for this actor. Only trims (R64) and the horizon (R142) do.
  */
@@ -25,6 +26,7 @@ import { Cache, queued } from './downloads.ts';
 import { History } from './history.ts';
 import { Inspector } from './inspector.ts';
 import { LocalLog } from './localLog.ts';
+import { Rebaser } from './rebaser.ts';
 import { StreamReader } from './streamReader.ts';
 import { ArchiveError, attempt, type Task, Tasks } from './tasks.ts';
 import { type ArchiveParts, Uploader } from './uploader.ts';
@@ -88,11 +90,11 @@ export class Archive {
       case 'task.resumed':
         return event.step();
       case 'messages.read':
-        return this.#read(this.#history.messagesAfter(event.afterId, event.maxBytes), event.reply);
+        return this.#read(() => this.#history.messagesAfter(event.afterId, event.maxBytes), event.reply);
       case 'log.read':
-        return this.#read(this.#history.batchesAfter(event.after, event.maxBytes), event.reply);
+        return this.#read(() => this.#history.batchesAfter(event.after, event.maxBytes), event.reply);
       case 'stream.read':
-        return this.#read(this.#history.stream(event.range), event.reply);
+        return this.#read(() => this.#history.stream(event.range), event.reply);
       case 'node.bound':
         return this.#tasks.run(this.#listChunks());
       case 'leader.changed':
@@ -130,10 +132,10 @@ export class Archive {
     return { lagSeconds, error: error ?? null };
   }
 
-  #read<T>(task: Task<T>, reply: (result: T | RequestError) => void): void {
+  #read<T>(task: () => Task<T>, reply: (result: T | RequestError) => void): void {
     const read = { reply };
     this.#reads.add(read);
-    this.#tasks.run(task, (result) => {
+    this.#tasks.run(this.#parts.catalog.consistently(task), (result) => {
       this.#reads.delete(read);
       reply(result instanceof ArchiveError ? unavailable(result) : result);
     });
@@ -167,6 +169,7 @@ export class Archive {
     term.inspector = new Inspector(this.#parts, term.uploader);
     term.tasks.run(term.inspector.run());
     term.tasks.run(new Cleaner(this.#parts, term.uploader).run());
+    term.tasks.run(new Rebaser(this.#parts, term.uploader).run());
     yield* term.uploader.run();
   }
 

@@ -1,6 +1,7 @@
 /** The archive's objects in an object store. Every method throws an `ArchiveError` if the store fails or an object is bad. */
 
 import { chunkAfter, decodeBlock, decodeHead, type Head, headEndOf } from '../../database/reading/archiveObject.ts';
+import { type Base, basesOf, parseBases, withBases } from '../../protocol/archive/bases.ts';
 import {
   type ChunkName,
   chunksOf,
@@ -67,7 +68,14 @@ export class Bucket {
       if (isLast) return found;
     }
   }
-  chunks(timeline: string, after?: ChunkName): Task<ChunkName[]> {
+  /** The chunks that hold the history. They are deleted only once their base is used, so in this order none is missed (R152). */
+  *chunks(timeline: string): Task<readonly ChunkName[]> {
+    return withBases(yield* this.originalChunks(timeline), yield* this.bases(timeline));
+  }
+  *bases(timeline: string): Task<Base[]> {
+    return parseBases(timeline, yield* this.#list(basesOf(timeline), '', (name) => name));
+  }
+  originalChunks(timeline: string, after?: ChunkName): Task<ChunkName[]> {
     return this.#list(chunksOf(timeline), after ? nameOfChunk(after) : '', (name) => parseChunkName(timeline, name));
   }
   deltas(timeline: string, after = ''): Task<DeltaName[]> {
@@ -90,7 +98,7 @@ export class Bucket {
   *headOfChunk(chunk: ChunkName): Task<Head> {
     const name = nameOfChunk(chunk);
     const head = yield* this.head(name);
-    if (nameOfChunk(chunkAfter(chunk.timeline, head.before)) === name) return head;
+    if (nameOfChunk({ ...chunk, ...chunkAfter(chunk.timeline, head.before) }) === name) return head;
     throw new ArchiveError('corrupt', `the object ${name} holds another part of the log than its name says`);
   }
 

@@ -1,8 +1,9 @@
-/** The names of the chunks that this node has listed. Chunks are only added at the end, so it lists each name once. */
+/** The names of the chunks that this node has listed. Original chunks are only added at the end, so it lists each of those once. */
+import { withBases } from '../../protocol/archive/bases.ts';
 import type { ChunkName } from '../../protocol/archive/names.ts';
 import { partitionPoint } from '../../protocol/search.ts';
 import type { Bucket } from './bucket.ts';
-import { attempt, type Task, type Tasks } from './tasks.ts';
+import { ArchiveError, attempt, type Task, type Tasks } from './tasks.ts';
 
 /** The position of the last element for which `holds` is true, or -1. It must be true only for a prefix of the list. */
 export function lastWhere<T>(list: readonly T[], holds: (element: T) => boolean): number {
@@ -12,7 +13,8 @@ export function lastWhere<T>(list: readonly T[], holds: (element: T) => boolean)
 export class Catalog {
   readonly #bucket: Bucket;
   readonly #tasks: Tasks;
-  readonly #known = new Map<string, readonly ChunkName[]>();
+  readonly #known = new Map<string, { readonly originals: readonly ChunkName[]; readonly all: readonly ChunkName[] }>();
+  readonly #usedBases = new Set<string>();
   readonly #listing = new Map<string, () => Task<readonly ChunkName[]>>();
 
   constructor(bucket: Bucket, tasks: Tasks) {
@@ -21,7 +23,24 @@ export class Catalog {
   }
 
   known(timeline: string): readonly ChunkName[] {
-    return this.#known.get(timeline) ?? [];
+    return this.#known.get(timeline)?.all ?? [];
+  }
+  /** It rises whenever a base turns out to have replaced chunks, so that the boundaries between them have moved. */
+  get generation(): number {
+    return this.#usedBases.size;
+  }
+
+  /** Runs a task that reads chunks, and runs it again if a base has replaced some meanwhile (R152). */
+  *consistently<T>(read: () => Task<T>): Task<T> {
+    for (;;) {
+      const { generation } = this;
+      const outcome = yield* attempt(read());
+      if (outcome instanceof ArchiveError && outcome.kind === 'missing')
+        for (const timeline of [...this.#known.keys()]) yield* this.refresh(timeline);
+      if (generation !== this.generation) continue;
+      if (outcome instanceof ArchiveError) throw outcome;
+      return outcome;
+    }
   }
 
   /** Returns at least the chunks that existed when it was called. Callers that arrive together share a listing. */
@@ -33,9 +52,12 @@ export class Catalog {
   }
   *#list(timeline: string): Task<readonly ChunkName[]> {
     try {
-      const known = this.known(timeline);
-      const all = known.concat(yield* this.#bucket.chunks(timeline, known.at(-1)));
-      this.#known.set(timeline, all);
+      const known = this.#known.get(timeline)?.originals ?? [];
+      const originals = known.concat(yield* this.#bucket.originalChunks(timeline, known.at(-1)));
+      const bases = yield* this.#bucket.bases(timeline);
+      for (const { folder, isUsed } of bases) if (isUsed) this.#usedBases.add(folder);
+      const all = withBases(originals, bases);
+      this.#known.set(timeline, { originals, all });
       return all;
     } finally {
       this.#listing.delete(timeline);

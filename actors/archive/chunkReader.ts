@@ -42,12 +42,12 @@ const keyOf = ({ name }: Chunk, block: number): string => `${name} block ${block
 export class ChunkReader {
   readonly bucket: Bucket;
   readonly cache: Cache;
-  readonly #catalog: Catalog;
+  readonly catalog: Catalog;
 
   constructor(bucket: Bucket, catalog: Catalog, cache: Cache) {
     this.bucket = bucket;
     this.cache = cache;
-    this.#catalog = catalog;
+    this.catalog = catalog;
   }
 
   /** The chunk that holds this index, id or Lamport time. */
@@ -59,14 +59,14 @@ export class ChunkReader {
     const { name: timeline } = timelines[at] as Timeline;
     const limit = timelines[at + 1]?.start;
     // The newest chunk that we know may have expired since we listed it (R68).
-    const known = yield* attempt(this.#findAmong(this.#catalog.known(timeline), scale, value));
+    const known = yield* attempt(this.#findAmong(this.catalog.known(timeline), scale, value));
     if (known instanceof ArchiveError && known.kind !== 'missing') throw known;
     const found =
       (known instanceof ArchiveError ? null : known) ??
-      (yield* this.#findAmong(yield* this.#catalog.refresh(timeline), scale, value));
+      (yield* this.#findAmong(yield* this.catalog.refresh(timeline), scale, value));
     if (found) return { ...found, limit };
     // An operator may put the chunk back, and a listing from the last known name would never see it.
-    this.#catalog.forget(timeline);
+    this.catalog.forget(timeline);
     throw new ArchiveError('missing', `the timeline ${timeline} has no chunk with ${scaleNames[scale]} ${value}`);
   }
   *#findAmong(chunks: readonly ChunkName[], scale: Scale, value: number): Task<Omit<Chunk, 'limit'> | null> {

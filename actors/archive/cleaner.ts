@@ -2,6 +2,7 @@
  * Deletes what the archive no longer needs while this node leads: deltas that chunks have replaced (R65), and chunks that the
  * archive's retention has passed (R68). It runs beside the uploader, so a store that refuses deletions still gets the log.
  */
+import { withBases } from '../../protocol/archive/bases.ts';
 import { type ChunkName, chunksOf, nameOfChunk, nameOfDelta, parseChunkName } from '../../protocol/archive/names.ts';
 import type { ArchiveState, Start, Timeline } from '../../protocol/archive/state.ts';
 import type { Index } from '../../protocol/epoch.ts';
@@ -15,6 +16,21 @@ const maxCheckGapSeconds = 3600;
 const retryMs = 30_000;
 /** A late write can bring back a deleted delta, so all names are listed again this often. */
 const fullListingEveryMs = 86_400_000;
+
+export const checkGapSeconds = (retentionSeconds: number): number =>
+  Math.min(retentionSeconds / checksPerPeriod || Number.POSITIVE_INFINITY, maxCheckGapSeconds);
+
+/** Repeats a task for ever. A failure is logged, and only delays the next attempt. */
+export function* keepCleaning({ local, sizes }: ArchiveParts, clean: () => Task): Task {
+  for (let reported = ''; ;) {
+    const error = yield* attempt(clean());
+    const message = error instanceof ArchiveError ? error.message : '';
+    if (message !== '' && message !== reported)
+      local.log.write('warn', 'archive_cleanup_failed', `old objects stay in the archive for now: ${message}`);
+    reported = message;
+    yield* local.sleep(message === '' ? sizes.deltaEveryMs : retryMs);
+  }
+}
 
 export class Cleaner {
   protected readonly parts: ArchiveParts;
@@ -34,16 +50,8 @@ export class Cleaner {
   }
 
   /** Never returns. */
-  *run(): Task {
-    const { local, sizes } = this.parts;
-    for (let reported = ''; ;) {
-      const error = yield* attempt(this.#clean());
-      const message = error instanceof ArchiveError ? error.message : '';
-      if (message !== '' && message !== reported)
-        local.log.write('warn', 'archive_cleanup_failed', `old objects stay in the archive for now: ${message}`);
-      reported = message;
-      yield* local.sleep(message === '' ? sizes.deltaEveryMs : retryMs);
-    }
+  run(): Task {
+    return keepCleaning(this.parts, () => this.#clean());
   }
 
   *#clean(): Task {
@@ -66,9 +74,10 @@ export class Cleaner {
   }
 
   *#checkRetention(archive: ArchiveState, revision: number, time: number): Task {
-    const gapSeconds = Math.min(archive.seconds / checksPerPeriod || Number.POSITIVE_INFINITY, maxCheckGapSeconds);
-    if (time >= this.#checked.time + gapSeconds || archive.seconds !== this.#checked.seconds) {
-      const start = (yield* this.#startByAge(archive, time)) ?? (yield* this.#startOfEarlier(archive));
+    if (time >= this.#checked.time + checkGapSeconds(archive.seconds) || archive.seconds !== this.#checked.seconds) {
+      const start =
+        (yield* this.parts.catalog.consistently(() => this.#startByAge(archive, time))) ??
+        (yield* this.#startOfEarlier(archive));
       // The pipeline drops the report if an admin request gets in first, so we check again until nothing is left to expire.
       if (start) this.parts.local.report({ type: 'archive.expired', timeline: this.timeline, start, revision });
       else this.#checked = { time, seconds: archive.seconds };
@@ -123,7 +132,8 @@ export class Cleaner {
     for (let at = timelines.length - 1; at > 0; at--) {
       const [earlier, next] = [timelines[at - 1] as Timeline, timelines[at] as Timeline];
       const { names } = yield* this.parts.bucket.page(chunksOf(earlier.name));
-      const first = names.map((name) => parseChunkName(earlier.name, name)).find((chunk) => chunk !== null);
+      const originals = names.flatMap((name) => parseChunkName(earlier.name, name) ?? []);
+      const [first] = withBases(originals, yield* this.parts.bucket.bases(earlier.name));
       if (!first || first.firstIndex <= Math.max(start.index, earlier.start.index)) continue;
       const { firstIndex: index, nextId: firstId, lamport } = first;
       return index < next.start.index ? { index, firstId, lamport: lamport + 1 } : next.start;

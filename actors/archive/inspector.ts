@@ -56,7 +56,7 @@ export class Inspector {
   *#look(end: Boundary, purpose: ChunkPurpose, target: TrimTarget | null): Task {
     const { local, catalog } = this.#parts;
     const { name: timeline } = this.#uploader.timeline;
-    const found = yield* attempt(this.#findEnd(end, this.loss ? 'trim' : purpose, target));
+    const found = yield* attempt(catalog.consistently(() => this.#findEnd(end, this.loss ? 'trim' : purpose, target)));
     if (!(found instanceof ArchiveError)) this.#noteLoss(null);
     else if (found.kind !== 'unavailable') {
       catalog.forget(timeline);

@@ -79,9 +79,9 @@ export class StreamReader {
       if (lastTimeIn(chunk) >= last)
         throw new ArchiveError('corrupt', `the chunk ${chunk.name} lacks the message at offset ${last}`);
       next = lastTimeIn(chunk) + 1;
-      const { cache } = this.#chunks;
+      const { cache, catalog } = this.#chunks;
       for (let isKnown = true; isKnown && next < last;) {
-        const key = `stream ${id} before ${last}`;
+        const key = `stream ${id} before ${last} in ${catalog.generation}`;
         isKnown = cache.has(key);
         const from = last;
         const link = yield* cache.get(

@@ -188,6 +188,8 @@ export class Core {
       commit: log.commit,
       configuration,
       time,
+      expiredTo: log.configurations.datedBy(time - (configuration.archive?.seconds ?? 0)),
+      logBytes: this.space?.log ?? null,
       files: { index: log.beginning.index + 1, firstId: log.lowestId },
       epochBeforeStart: log.epochAt(configuration.start.index - 1),
       ownTimeline: this.ownTimeline(configuration.archive),

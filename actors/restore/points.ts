@@ -35,8 +35,8 @@ export function lastIdAt({ nextId, configuration }: Boundary): number {
   return gaps.reduceRight((id, gap) => (id === gap.nextId ? gap.firstId : id), nextId) - 1;
 }
 
-const hasStart = ({ oldest }: TimelineReader, point: Boundary): boolean =>
-  startAt(point) >= oldest.firstIndex && point.index >= oldest.firstIndex;
+const hasStart = ({ oldest, basesAsOf }: TimelineReader, point: Boundary): boolean =>
+  startAt(point) >= oldest.firstIndex && point.index >= Math.max(oldest.firstIndex, basesAsOf);
 
 /** Before its `asOf`, a compacted batch lacks the messages of streams that were deleted later (R135). */
 const isRestorable = (reader: TimelineReader, point: Boundary): boolean =>

@@ -1,14 +1,14 @@
 /**
  * Restores a timeline into an empty data folder: a download, and then a rescue (R69, R42).
  *
- *   find the point --> write the batches from its start --> append the rescue's entry --> open as a node would --> complete
+ *   find the point --> write what is live from its start on --> append the rescue's entry --> open as a node would --> complete
  *
  * The result is the only voter of a new cluster. Its ids and Lamport times leap beyond those of every timeline of the same log.
  */
 
 import type { Boundary } from '../../database/reading/archiveObject.ts';
 import { clusterOfTimeline } from '../../protocol/archive/state.ts';
-import { type NodeId, start as origin, samePosition } from '../../protocol/epoch.ts';
+import { type NodeId, start as origin, type Position, samePosition } from '../../protocol/epoch.ts';
 import type { Batch } from '../../protocol/formats/batch.ts';
 import { drawId, type Identity } from '../../protocol/formats/identityRecord.ts';
 import { LogicalLog } from '../../protocol/logicalLog.ts';
@@ -19,6 +19,7 @@ import type { Disk, RandomSource } from '../ports.ts';
 import { itemBytes } from '../store/segments/group.ts';
 import { type LogItem, type RecoverOutcome, SegmentedLog, type WriteOutcome } from '../store/segments/segments.ts';
 import { firstBoots, recoverNode, type StartOutcome } from '../store/startup.ts';
+import { compactorAt } from './compacting.ts';
 import { type Before, findPoint, RestoreRefused, startAt, withAdvice } from './points.ts';
 import { diskFailed, StagedFolder } from './stagedFolder.ts';
 import { type Found, TimelineReader } from './timelineReader.ts';
@@ -38,6 +39,8 @@ export interface RestoreInput {
   readonly random: RandomSource;
   /** In seconds. */
   readonly wallTime: number;
+  /** A log that was compacted is read twice: first to find what is live, and then to copy that. */
+  readonly onSurveying?: OnProgress;
   readonly onProgress?: OnProgress;
   /** Reports how many segment files the final check has reached. */
   readonly onChecking?: (segment: number, last: number) => void;
@@ -93,8 +96,13 @@ class LogWriter {
   }
 }
 
-/** Returns the size of the batches. */
-function* copy(reader: TimelineReader, point: Boundary, writer: LogWriter, onProgress?: OnProgress): Task<number> {
+/** Visits the batches from the log's start to the point, each with the position before it. */
+function* readLog(
+  reader: TimelineReader,
+  point: Boundary,
+  visit: (batch: Batch, previous: Position) => Task | undefined,
+  onProgress?: OnProgress,
+): Task {
   const from = startAt(point) - 1;
   let [bytes, soundTo, crc] = [0, from, 0];
   const error = yield* attempt(
@@ -103,7 +111,7 @@ function* copy(reader: TimelineReader, point: Boundary, writer: LogWriter, onPro
         let previous = before.index === 0 ? origin : before;
         for (const batch of batches) {
           if (batch.endIndex > point.index) return true;
-          yield* writer.add(bytes === 0 && from > 0 ? { previous, batch, begins: true } : { previous, batch });
+          yield* visit(batch, previous) ?? [];
           [previous, bytes, soundTo, crc] = [batch.end, bytes + batch.bytes.length, batch.endIndex, batch.crc];
         }
         onProgress?.(bytes, (soundTo - from) / (point.index - from));
@@ -111,12 +119,30 @@ function* copy(reader: TimelineReader, point: Boundary, writer: LogWriter, onPro
       },
     }),
   );
-  if (error instanceof ArchiveError) {
-    yield* attempt(writer.idle());
-    throw isDamage(error) ? yield* withAdvice(reader, error, soundTo) : error;
+  if (error instanceof ArchiveError) throw isDamage(error) ? yield* withAdvice(reader, error, soundTo) : error;
+  if (soundTo !== point.index || crc !== point.crc)
+    throw new ArchiveError('corrupt', `the objects of the timeline do not lead to its entry ${point.index}`);
+}
+
+/** Returns the size of the batches that it has written. */
+function* copy(reader: TimelineReader, point: Boundary, writer: LogWriter, input: RestoreInput): Task<number> {
+  const compact = yield* compactorAt(point, input.segmentBytes, (visit) =>
+    readLog(reader, point, (batch) => void visit(batch), input.onSurveying),
+  );
+  let bytes = 0;
+  let end: Position | undefined;
+  function* write(original: Batch, before: Position): Task {
+    end ??= before;
+    for (const batch of compact(original)) {
+      yield* writer.add({ previous: end, batch, ...(bytes === 0 && end.index > 0 && { begins: true }) });
+      end = batch.end;
+      bytes += batch.bytes.length;
+    }
   }
-  if (soundTo === point.index && crc === point.crc) return bytes;
-  throw new ArchiveError('corrupt', `the objects of the timeline do not lead to its entry ${point.index}`);
+  const error = yield* attempt(readLog(reader, point, write, input.onProgress));
+  if (!(error instanceof ArchiveError)) return bytes;
+  yield* attempt(writer.idle());
+  throw error;
 }
 
 function rescueAt(point: Boundary, highest: Highest, input: RestoreInput): { identity: Identity; entry: Batch } {
@@ -175,7 +201,7 @@ export function* restore(source: Source, input: RestoreInput): Task<Restored> {
     const writer = new LogWriter(source, new SegmentedLog(folder.disk, { segmentBytes }));
     const opened = yield* wait<RecoverOutcome>((done) => writer.segments.recover({}, done));
     if (opened.kind === 'failed') throw diskFailed(opened.error.message);
-    const bytes = yield* copy(reader, point, writer, input.onProgress);
+    const bytes = yield* copy(reader, point, writer, input);
     // This comes as late as possible, in case the old cluster is still running.
     const { identity, entry } = rescueAt(point, yield* highestOfLog(source, timeline, reader.end), input);
     yield* writer.add({ previous: { epoch: point.epoch, index: point.index }, batch: entry });

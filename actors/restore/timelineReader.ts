@@ -13,7 +13,7 @@ import {
   joins,
 } from '../../database/reading/archiveObject.ts';
 import { type ChunkName, nameOfChunk } from '../../protocol/archive/names.ts';
-import type { Index, Position } from '../../protocol/epoch.ts';
+import { type Index, type Position, samePosition } from '../../protocol/epoch.ts';
 import { type Batch, compactedAfter } from '../../protocol/formats/batch.ts';
 import { corrupt } from '../archive/bucket.ts';
 import { lastWhere } from '../archive/catalog.ts';
@@ -69,6 +69,8 @@ export class TimelineReader {
   /** Where the newest readable chunk ends, and the tail after it. */
   readonly #chunksEnd: Boundary;
   readonly end: Boundary;
+  /** The bases lack what was deleted up to this index, so no earlier point can be restored (R152). */
+  readonly basesAsOf: Index;
 
   constructor(source: Source, chunks: readonly ChunkName[], chunksEnd: Boundary, tail: Tail) {
     this.#source = source;
@@ -82,6 +84,7 @@ export class TimelineReader {
         0,
       ),
     );
+    this.basesAsOf = this.chunks.reduce((highest, { base }) => Math.max(highest, base?.asOf ?? 0), 0);
   }
 
   static *open(source: Source, timeline: string): Task<TimelineReader> {
@@ -159,7 +162,8 @@ export class TimelineReader {
     let end: Boundary | null = null;
     for (let at = first; at < chunks.length; at++) {
       const name = nameOfChunk(chunks[at] as ChunkName);
-      const head: Head | ArchiveError = yield* attempt(joined(name, end, nextHead()));
+      const touchesBase = chunks[at]?.base !== chunks[at - 1]?.base;
+      const head: Head | ArchiveError = yield* attempt(joined(name, end, touchesBase, nextHead()));
       if (head instanceof ArchiveError) {
         if (yield* catchUp(0)) return;
         throw head;
@@ -219,9 +223,10 @@ export class TimelineReader {
   }
 }
 
-function* joined(name: string, end: Boundary | null, download: Task<Head>): Task<Head> {
+/** Compaction changes checksums, so a base joins its neighbours only by position. */
+function* joined(name: string, end: Boundary | null, touchesBase: boolean, download: Task<Head>): Task<Head> {
   const head = yield* download;
-  if (!end || joins(end, head.before)) return head;
+  if (!end || (touchesBase ? samePosition(end, head.before) : joins(end, head.before))) return head;
   if (end.index < head.before.index) throw missingBefore(name);
   throw new ArchiveError('corrupt', `the object ${name} does not continue the chunk before it`);
 }

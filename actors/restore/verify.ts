@@ -63,9 +63,9 @@ export function* verify(source: Source, timeline: string, onProgress: OnProgress
   for (let reader = yield* TimelineReader.open(source, timeline); ;) {
     const outcome = yield* orDamage(check(source, reader, onProgress));
     if (!(outcome instanceof ArchiveError)) return outcome;
-    // A running cluster may have expired the oldest chunks in the meantime (R68).
-    const { firstIndex } = reader.oldest;
+    // A running cluster may have expired or replaced old chunks in the meantime (R68, R152).
+    const { oldest, basesAsOf } = reader;
     if (outcome.kind === 'missing') reader = yield* TimelineReader.open(source, timeline);
-    if (reader.oldest.firstIndex <= firstIndex) throw outcome;
+    if (reader.oldest.firstIndex <= oldest.firstIndex && reader.basesAsOf <= basesAsOf) throw outcome;
   }
 }

@@ -46,6 +46,10 @@ export interface LogFacts {
   readonly configuration: Configuration;
   /** For how many seconds the cluster has had a leader (R37). */
   readonly time: number;
+  /** The entries up to this index are known to be older than the archive's retention. */
+  readonly expiredTo: Index;
+  /** The size of this node's log, or null until it has been measured. */
+  readonly logBytes: number | null;
   /** Where this node's files begin. That is at or before the agreed start, except while the node copies a log (R34). */
   readonly files: Omit<Start, 'lamport'>;
   /** The epoch of the entry before the agreed start. */

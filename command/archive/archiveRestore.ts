@@ -63,6 +63,7 @@ ${urlHelp}
           tolerated: ['lost+found', ...(marker === undefined ? [] : [marker])],
           random: realRandom,
           wallTime: Math.floor(Date.now() / 1000),
+          onSurveying: (bytes, share) => progress.tell(() => wordsOfProgress('Finding what is live', bytes, share)),
           onProgress: (bytes, share) => progress.tell(() => wordsOfProgress('Restoring', bytes, share)),
           onChecking: (segment, last) => progress.tell(() => `Checking the folder: file ${segment} of ${last}`),
         }),
@@ -79,7 +80,7 @@ ${urlHelp}
   },
 };
 
-/** A number is always an id, even one that could be a time in milliseconds. */
+/** A number is always an id. The restore refuses one that no message has, such as a Unix time. */
 function beforeOf(given: Arguments): Before | null {
   const text = given.text('before');
   if (text === undefined) return null;

@@ -17,8 +17,8 @@ export const archiveRetention = clientCommand({
   word: 'archive retention',
   summary: 'set how long the archive keeps messages',
   usage: '(--days N | --all) [--yes]',
-  help: `Sets how long the archive keeps messages that retention or trim have removed from the disks. Describes the change and asks
-for confirmation. The action is also called keep.
+  help: `Sets how long the archive keeps messages that retention, trim or compaction have removed from the disks. Describes the change
+and asks for confirmation. The action is also called keep.
 
   --days N              keep every moment of the last N days restorable, and delete what is older
   --all                 keep all messages, which is the default
@@ -52,7 +52,7 @@ function wordsOfLimit(seconds: number, { keep }: ClusterView): string {
   const fate = `Messages will be permanently deleted from the archive ${ageIn({ seconds })} after they were removed from the disks.`;
   return keep.bytes + keep.seconds > 0
     ? fate
-    : `${fate}\nThe disks have no retention limits, so only trim removes messages from them. To set limits: ${called} retention --days N`;
+    : `${fate}\nThe disks have no retention limits, so only trim and deletions remove messages from them. To set limits: ${called} retention --days N`;
 }
 
 export const archiveOff = clientCommand({

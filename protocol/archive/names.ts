@@ -3,6 +3,7 @@
  *
  *   <timeline>/chunks/<first index>-<next id>-<Lamport time>   they join without gap or overlap
  *   <timeline>/deltas/<first index>-<last index>               what came since the last chunk
+ *   <timeline>/bases/…                                         compacted copies of chunks (bases.ts)
  *   <timeline>/probe                                           tests whether the store refuses to overwrite
  *
  * A chunk's id and Lamport time are those at the end of the preceding batch. So two writers that continue one history choose the
@@ -17,6 +18,8 @@ export interface ChunkName {
   readonly nextId: number;
   /** Its entries are later than this. */
   readonly lamport: Lamport;
+  /** The base that it is a part of. An original chunk has none. */
+  readonly base?: { readonly folder: string; readonly asOf: Index | null };
 }
 export interface DeltaName {
   readonly timeline: string;
@@ -24,14 +27,14 @@ export interface DeltaName {
   readonly lastIndex: Index;
 }
 
-const digits = (...numbers: readonly number[]): string => numbers.map((n) => `${n}`.padStart(16, '0')).join('-');
+export const digits = (...numbers: readonly number[]): string => numbers.map((n) => `${n}`.padStart(16, '0')).join('-');
 
 export const chunksOf = (timeline: string): string => `${timeline}/chunks/`;
 export const deltasOf = (timeline: string): string => `${timeline}/deltas/`;
 export const probeOf = (timeline: string): string => `${timeline}/probe`;
 
-export const nameOfChunk = ({ timeline, firstIndex, nextId, lamport }: ChunkName): string =>
-  chunksOf(timeline) + digits(firstIndex, nextId, lamport);
+export const nameOfChunk = ({ timeline, firstIndex, nextId, lamport, base }: ChunkName): string =>
+  (base?.folder ?? chunksOf(timeline)) + digits(firstIndex, nextId, lamport);
 export const nameOfDelta = ({ timeline, firstIndex, lastIndex }: DeltaName): string =>
   deltasOf(timeline) + digits(firstIndex, lastIndex);
 

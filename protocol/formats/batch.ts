@@ -270,6 +270,19 @@ export function compactedAfter(batch: Batch, index: Index): Batch {
   return encodeCompactedBatch(header, { endLamport, asOf, firstTime, lastTime, keyFloors }, writer);
 }
 
+/** The entries of a compacted batch up to this index, where an original batch ended at the Lamport time `endLamport`. */
+export function compactedUpTo(batch: Batch, index: Index, endLamport: Lamport): Batch {
+  const { epoch, baseIndex, baseLamport, firstId, compacted } = batch;
+  if (index >= batch.endIndex) return batch;
+  if (!compacted) throw new RangeError(`batch ${baseIndex} cannot be split after ${index}`);
+  const header = { epoch, baseIndex, baseLamport, firstId, count: index - baseIndex + 1 };
+  const writer = new CompactedWriter(header);
+  for (const step of compacted.steps) if (step.index <= index) writer.addStep(step);
+  for (const record of compacted.keyRecords) if (record.endIndex <= index) writer.addKeyRecord(record);
+  const { asOf, firstTime, lastTime, keyFloors } = compacted;
+  return encodeCompactedBatch(header, { endLamport, asOf, firstTime, lastTime, keyFloors }, writer);
+}
+
 /** The same batch for a log whose ids have stopped earlier (R155). It must hold no plain messages. */
 export function withFirstId(batch: Batch, firstId: number): Batch {
   const bytes = Buffer.from(batch.bytes);

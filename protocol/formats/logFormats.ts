@@ -26,3 +26,6 @@ export const formatOfConflicts = 11;
 
 /** A caller's own job id outlasts the default count, and a queue holds the limits that its producers need (R103). */
 export const formatOfLastingIds = 11;
+
+/** A base may replace chunks of the archive (R152). Earlier releases would take those chunks for lost. */
+export const formatOfBases = 11;

@@ -68,6 +68,7 @@ export const invariants = {
   I44: 'every kind of read, and a backup, returns what it would from a log that is never compacted (R140, R141, R144)',
   I45: 'a node starts with all that was durable, unless a fault has changed its files (R139, R-D3)',
   I46: 'in a healthy cluster without clients, garbage leaves the disks, and then rewrites and checkpoints end (R143)',
+  I47: "garbage leaves the bucket after the archive's retention, and a restore leaves out what the nodes could compact (R68, R69)",
 } as const;
 export type InvariantNumber = keyof typeof invariants;
 

@@ -2,11 +2,13 @@
 
 import { ArchiveError } from '../../../actors/archive/tasks.ts';
 import type { NodeId } from '../../../protocol/epoch.ts';
+import { formatOfBases } from '../../../protocol/formats/logFormats.ts';
 import type { Change } from '../../../protocol/membership/changes.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
 import type { SimulatedCluster } from '../../support/simulatedCluster.ts';
 import type { StreamCalls, Surroundings } from '../streams/calls.ts';
 import { ArchiveAudit } from './audit.ts';
+import { checkBucketSize } from './bucketSize.ts';
 import { type ArchivePlan, bucketFaults } from './plan.ts';
 import { HistoryReaders } from './readers.ts';
 import { Restores } from './restores.ts';
@@ -16,6 +18,8 @@ export const noArchiveCounts = {
   chunks: 0,
   deltas: 0,
   expiredChunks: 0,
+  parts: 0,
+  usedBases: 0,
   bucketFaults: 0,
   downloads: 0,
   historyReads: 0,
@@ -166,6 +170,10 @@ export class ArchiveRun {
       'I33',
       () => `after healing, the archive ends at ${this.audit.current?.end}: ${status()}`,
     );
+    const timeline = this.audit.current;
+    const { archive, horizon = 0, format = 0 } = timeline?.configuration ?? {};
+    if (timeline && archive?.seconds && horizon > 0 && format >= formatOfBases)
+      checkBucketSize(cluster, timeline, archive.seconds);
     if (this.#plan.expires && cluster.serves(leader)) this.#order(leader, { archive: { seconds: 0 } });
     cluster.run(2000);
     const hasEnded = this.#restore(() => false);

@@ -7,6 +7,7 @@
  */
 
 import { chunkAfter, decodeBlock, decodeHead } from '../../../database/reading/archiveObject.ts';
+import { basesOf, parseBases } from '../../../protocol/archive/bases.ts';
 import { nameOfChunk, parseChunkName, parseDeltaName } from '../../../protocol/archive/names.ts';
 import { type ArchiveState, newestTimeline } from '../../../protocol/archive/state.ts';
 import type { Index } from '../../../protocol/epoch.ts';
@@ -34,6 +35,10 @@ export interface AuditedTimeline {
   readonly compacted: Pick<Batch, 'nextId' | 'asOf'>[];
   readonly chunks: Map<string, Range>;
   readonly deltas: Map<string, Range>;
+  /** The parts of bases that are not used yet. Those of a used one count as chunks. */
+  readonly parts: Map<string, Range>;
+  /** No point before this index can be restored, because a base is used. */
+  basesAsOf: Index;
   /** How far its chunks and deltas reach without a gap. */
   end: Index;
 }
@@ -51,7 +56,7 @@ export class ArchiveAudit {
   readonly timelines = new Map<string, AuditedTimeline>();
   /** The idempotency keys in each archived batch, by its checksum. */
   readonly keys = new Map<number, readonly string[]>();
-  readonly counts = { timelines: 0, chunks: 0, deltas: 0, expiredChunks: 0 };
+  readonly counts = { timelines: 0, chunks: 0, deltas: 0, expiredChunks: 0, parts: 0, usedBases: 0 };
   readonly #cluster: SimulatedCluster;
   readonly #invariants: Invariants;
   #log = new Map<Index, Committed>();
@@ -59,6 +64,9 @@ export class ArchiveAudit {
   #rescues = 0;
   /** When each configuration was committed. */
   readonly #committedAt: number[] = [];
+  /** When each batch of each log was committed, by its last index. */
+  readonly #seenAt = new Map<AuditedTimeline['log'], Map<Index, number>>();
+  readonly #replaced = new Set<string>();
 
   constructor(cluster: SimulatedCluster) {
     this.#cluster = cluster;
@@ -81,6 +89,7 @@ export class ArchiveAudit {
     if (gaps.length > this.#rescues) [this.#log, this.#starts, this.#rescues] = [new Map(), [], gaps.length];
     for (const batch of committedLog.slice(this.#log.size)) {
       this.#log.set(batch.baseIndex, batch);
+      this.#seenAt.getOrInsertComputed(this.#log, () => new Map()).set(batch.endIndex, this.#cluster.clock.now());
       if (batch.configuration) this.#starts.push({ at: batch.baseIndex, start: batch.configuration.start.index });
     }
     for (let i = this.#committedAt.length; i < configurations.length; i++) {
@@ -93,7 +102,7 @@ export class ArchiveAudit {
     const { archive } = configuration;
     if (!archive) return;
     const { name, start } = newestTimeline(archive);
-    const objects = { chunks: new Map(), deltas: new Map(), end: start.index - 1 };
+    const objects = { chunks: new Map(), deltas: new Map(), parts: new Map(), basesAsOf: 0, end: start.index - 1 };
     const timeline = this.timelines.get(name) ?? {
       name,
       log: this.#log,
@@ -133,7 +142,9 @@ export class ArchiveAudit {
 
   #created(name: string, bytes: Buffer, replaced: Buffer | undefined): void {
     const timeline = this.#timelineOf(name);
-    if (!timeline || name.endsWith('/probe')) return;
+    if (!timeline || /\/(probe|sealed-\d+)$/.test(name)) return;
+    if (name.endsWith('/used')) return this.#used(timeline, name);
+    const [base] = parseBases(timeline.name, [name]);
     const wrong = (words: string): void => this.#invariants.report('I31', `${name} ${words}`);
     if (replaced) wrong('was overwritten');
     const head = decodeHead(bytes);
@@ -143,6 +154,8 @@ export class ArchiveAudit {
       if (batches === 'malformed') return wrong('has a malformed block');
       const alien = batches.find((batch) => !isCommitted(timeline, batch));
       if (alien) return wrong(`holds a batch at ${alien.baseIndex} that is not committed`);
+      if (base && timeline.log === this.#log)
+        for (const batch of batches.filter(isCompacted)) this.#cluster.compaction.archived(batch);
       for (const { endIndex, nextId, asOf } of batches.filter(isCompacted))
         if (endIndex < timeline.firstHorizon) timeline.compacted.push({ nextId, asOf });
       for (const batch of batches.filter(({ hasKeys, type }) => hasKeys && type === 'data'))
@@ -152,14 +165,41 @@ export class ArchiveAudit {
         );
     }
     const range = { first: head.before.index + 1, last: head.end.index };
-    const kind = parseChunkName(timeline.name, name) ? 'chunks' : 'deltas';
+    const kind = base ? 'parts' : parseChunkName(timeline.name, name) ? 'chunks' : 'deltas';
     const delta = parseDeltaName(timeline.name, name);
     const isNamed = delta
       ? delta.firstIndex === range.first && delta.lastIndex === range.last
-      : name === nameOfChunk(chunkAfter(timeline.name, head.before));
+      : name === nameOfChunk({ ...chunkAfter(timeline.name, head.before), ...(base && { base }) });
     if (!isNamed) return wrong(`holds the entries ${range.first}..${range.last}`);
+    // A deposed leader may create a chunk again that a base has replaced.
+    if (kind === 'chunks' && this.#replaced.has(name)) return;
     timeline[kind].set(name, range);
     this.counts[kind]++;
+    this.#check(timeline);
+  }
+
+  /** From now on, the parts of this base stand in for the chunks that they cover (R152). */
+  #used(timeline: AuditedTimeline, name: string): void {
+    const bases = parseBases(timeline.name, this.#cluster.bucket.names(basesOf(timeline.name)).toSorted());
+    const base = bases.find(({ folder }) => name.startsWith(folder));
+    if (!base || base.asOf === null) return;
+    for (const [chunk, { first }] of timeline.chunks) {
+      if (first < base.firstIndex || first > base.lastIndex) continue;
+      timeline.chunks.delete(chunk);
+      this.#replaced.add(chunk);
+    }
+    for (const [part, range] of timeline.parts) if (part.startsWith(base.folder)) timeline.chunks.set(part, range);
+    timeline.basesAsOf = Math.max(timeline.basesAsOf, base.asOf);
+    this.counts.usedBases++;
+    const ageMs =
+      this.#cluster.clock.now() - (this.#seenAt.get(timeline.log)?.get(base.asOf) ?? Number.POSITIVE_INFINITY);
+    // An operator may lift the limit while the mark is on its way.
+    const seconds = this.#invariants.configurations.findLast(({ archive }) => archive?.seconds)?.archive?.seconds;
+    this.#invariants.check(
+      base.asOf === 0 || (seconds !== undefined && ageMs >= seconds * 900 - 1000),
+      'I32',
+      () => `${base.folder} is used ${ageMs} ms after its asOf, but the archive's retention is ${seconds} s`,
+    );
     this.#check(timeline);
   }
 
@@ -168,6 +208,7 @@ export class ArchiveAudit {
     if (!timeline) return;
     if (timeline.chunks.delete(name)) this.counts.expiredChunks++;
     timeline.deltas.delete(name);
+    timeline.parts.delete(name);
     this.#check(timeline);
   }
 

@@ -12,6 +12,7 @@ import type { SeededRandom } from '../../support/seededRandom.ts';
 import type { SimulatedCluster } from '../../support/simulatedCluster.ts';
 import { SimulatedProcess } from '../../support/simulatedProcess.ts';
 import { originalSumsOf } from '../../support/twin/originals.ts';
+import { batchesOn } from '../compaction/rescueStory.ts';
 import type { ArchiveAudit, AuditedTimeline } from './audit.ts';
 
 export interface RestoreWish {
@@ -22,6 +23,8 @@ export interface RestoreWish {
   readonly segmentBytes: number;
 }
 
+/** A batch stays as it is if it has so little garbage that its compacted form would be no smaller. */
+const maxGarbageBytes = 4096;
 /** This is large enough to forget no key. */
 const keyMemory = { volumes: 4, marks: 20_000, lastMs: 0 };
 
@@ -60,6 +63,7 @@ export class Restores {
     const ends = [...this.#audit.timelines.values()].flatMap(
       ({ log, end, chunks }) => [...log.values()].find(({ endIndex }) => endIndex === end && chunks.size > 0) ?? [],
     );
+    const archived = [...timeline.log.values()].filter(({ endIndex }) => endIndex <= timeline.end);
     const before = beforeId === null ? null : { id: beforeId };
     const input = {
       timeline: timeline.name,
@@ -77,8 +81,13 @@ export class Restores {
       const oldest = Math.max(archive.start.index, newestTimeline(archive).start.index);
       // An archive that was turned on late cannot restore a point before the `asOf` of a compacted batch (R135).
       const isIncomplete = timeline.compacted.some(({ nextId, asOf }) => nextId <= (beforeId ?? nextId) && due < asOf);
+      const isId = ({ type, firstId, nextId }: Committed): boolean =>
+        beforeId === null || beforeId === nextId || (type === 'data' && firstId <= beforeId && beforeId < nextId);
       this.#check(
-        isIncomplete || due < oldest || startAt(timeline, due) < oldest,
+        isIncomplete ||
+          !archived.some(isId) ||
+          due < Math.max(oldest, timeline.basesAsOf) ||
+          startAt(timeline, due) < oldest,
         wish,
         `is refused: ${error.message}`,
       );
@@ -101,6 +110,7 @@ export class Restores {
     const sums = (batches: readonly Committed[]): string => originalSumsOf(log, batches).join();
     const isEqual = sums(written) === sums(log.filter(({ baseIndex }) => baseIndex >= start));
     this.#check(isEqual, wish, `differs from the committed entries ${start}..${point}`);
+    this.#checkSize(disk, wish, point);
     const isTooLate = beforeId !== null && (log.at(-1)?.nextId ?? 0) > beforeId;
     this.#check(point >= due && !isTooLate, wish, `ends at entry ${point}, not at ${due}`);
     const isNew = ends.every(({ nextId, endLamport }) => leap.firstId >= nextId && leap.baseLamport > endLamport);
@@ -115,6 +125,26 @@ export class Restores {
     const remembered = log.filter(({ baseIndex }) => baseIndex > keys.floor.index);
     const lost = remembered.flatMap(({ crc }) => this.#audit.keys.get(crc) ?? []).find((key) => keys.find(key) === 0);
     this.#check(lost === undefined, wish, `does not know the key "${lost}"`);
+  }
+
+  /** A node may have compacted all that lay before the horizon, so the restored log may hold no more than it would (I47). */
+  #checkSize(disk: CrashDisk, { timeline }: RestoreWish, point: Index): void {
+    const cluster = this.#cluster;
+    const { twin, invariants } = cluster;
+    // The twin knows only the present history.
+    if (timeline.log !== this.#audit.current?.log || invariants.gaps.length > 0) return;
+    const batches = batchesOn(disk).map(({ batch }) => batch);
+    const horizon = batches.at(-1)?.configuration?.horizon ?? 0;
+    let garbage = 0;
+    for (const batch of batches) {
+      if (batch.type === 'compacted') cluster.compaction.archived(batch);
+      else if (batch.type === 'streams' && batch.endIndex < horizon)
+        for (const { stream, value } of twin.originalsIn(batch).flatMap(({ messages }) => messages))
+          if (!stream.isHeldAt(point)) garbage += value.length;
+    }
+    const words = (): string =>
+      `the restore of ${timeline.name} holds ${garbage} bytes that the nodes could compact away`;
+    invariants.check(garbage <= maxGarbageBytes, 'I47', words);
   }
 
   #check(holds: boolean, { timeline, beforeId }: RestoreWish, words: string): void {

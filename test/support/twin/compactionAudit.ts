@@ -106,6 +106,10 @@ export class CompactionAudit {
     this.counts.compactedReceived++;
     this.#compare(id, batch);
   }
+  /** The batch is in a base of the archive, or in a restored folder. Neither belongs to a node. */
+  archived(batch: Batch): void {
+    this.#compare(0, batch);
+  }
   exchanged(id: NodeId, name: string, content: Buffer): void {
     this.counts.rewrites++;
     for (const batch of batchesIn(name, content)) if (batch.type === 'compacted') this.#compare(id, batch);
