@@ -102,8 +102,13 @@ export function* withAdvice(reader: TimelineReader, damage: ArchiveError, soundT
 /** The result has a `fault` only if the point that was asked for lies right before the damage. */
 export function* findPoint(reader: TimelineReader, before: Before | null): Task<Found> {
   const found = yield* seekBefore(reader, before);
-  const { last, fault } = found;
+  const { last, next, fault } = found;
   if (fault && fallsShort(found, before)) throw yield* withAdvice(reader, fault, last.index);
+  if (before && 'id' in before && before.id > last.nextId && before.id > lastIdAt(next ?? last))
+    throw new RestoreRefused(
+      `no message in this timeline has the id ${before.id}. A number is always an id, so write a time as ` +
+        '2026-03-01T15:00:00Z. To restore everything, leave out --before',
+    );
   if (isRestorable(reader, last)) return found;
   const why = hasStart(reader, last)
     ? 'that part of the log was compacted before it was archived, and lacks streams that were deleted later'

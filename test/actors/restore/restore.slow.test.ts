@@ -38,7 +38,7 @@ Restore('stops before the batch with an id, and takes the start that was agreed 
     [305, 300, 1],
     [911, 910, 600],
     [1204, 1203, 600],
-    [5000, 1205, 600],
+    [1206, 1205, 600],
   ] as const) {
     const site = new Site(objects);
     assert.is(lastIdAt(succeeded(site.restore({ id })).last), lastId);

@@ -85,6 +85,15 @@ Command('restore pending timers, and none that has fired or was cancelled', asyn
   });
 });
 
+Command('refuse a Unix time, which would count as an id and restore the mistake too', async () => {
+  const folder = join(root, 'unix');
+  const restore = ['restore', url, folder, '--node-id', '1', '--before'];
+  for (const id of ['1700000000', '1207'])
+    assertExit(await archive([...restore, id]), 1, `has the id ${id}`, '15:00:00Z');
+  assert.not.match(readdirSync(folder).join(), /identity|segment/);
+  assertExit(await archive([...restore, '1206']), 0, 'the last id is 1205');
+});
+
 Command('name a bad object, and a --before that works', async () => {
   const name = site.cluster.bucket.names('/deltas/').at(-2)!;
   const damaged = aBucket('damaged', new Map(site.objects).set(name, Buffer.from('rubbish')));
