@@ -199,7 +199,7 @@ export const deleteStream = call({
   method: 'DELETE',
   summary: { en: 'Delete a stream', es: 'Borrar un flujo' },
   description:
-    'Its forks stay readable. Its messages stay on disk until retention removes them. It has no conditions: to delete a stream only at a known tail, first close it with `Stream-Expected-Offset`.',
+    'It also deletes its snapshot, and discards its dead letters. Its forks stay readable. Its messages stay on disk until retention removes them. It has no conditions: to delete a stream only at a known tail, first close it with `Stream-Expected-Offset`.',
   headers: settingConditions,
   hintForRefused:
     'DELETE removes the whole stream. To delete it only at a known tail, first close it: POST with Stream-Closed and Stream-Expected-Offset.',

@@ -6,6 +6,7 @@ import * as cluster from './cluster/clusterRoutes.ts';
 import * as incidents from './cluster/incidents.ts';
 import * as status from './cluster/status.ts';
 import * as groupLetters from './deadLetters/letterRoutes.ts';
+import * as streamDeletion from './deletion/routes.ts';
 import * as docs from './docs/page.ts';
 import * as groupClaims from './groups/claimRoute.ts';
 import * as groupListing from './groups/listing.ts';
@@ -54,6 +55,7 @@ const files: readonly object[] = [
   streamTimers,
   streamSchedules,
   streamLifetime,
+  streamDeletion,
   // Consumer groups.
   groupClaims,
   groupLetters,

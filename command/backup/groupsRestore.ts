@@ -91,6 +91,11 @@ export class GroupsRestore {
     return this.#held.has(stream);
   }
 
+  /** Whether this is a stream of dead letters that can no longer be compared with the backup, and need not be. */
+  hasMarked(stream: string): boolean {
+    return this.#letters.get(stream)?.wasMarked === true;
+  }
+
   async *fitLetters(pieces: AsyncIterable<StreamPiece>): AsyncGenerator<StreamPiece> {
     for await (const piece of pieces) yield this.#letters.get(piece.settings.stream)?.fit(piece) ?? piece;
   }
@@ -100,6 +105,7 @@ export class GroupsRestore {
     if (this.#isEmpty) return;
     const hasStreams = (await this.#calls.listPage({ limit: 1 })).length > 0;
     const existing = await this.#existing();
+    const open = new Map(Array.from(existing, ([group, { dead }]) => [group, dead]));
     let isRunning = this.#queues.isAnyReady;
     for (const saved of this.#groups) {
       const { group, streams } = saved;
@@ -119,6 +125,8 @@ export class GroupsRestore {
       if (found && !found.paused) isRunning = true;
     }
     if (hasStreams) this.#stage = isRunning && !isVerified ? 'inUse' : 'paused';
+    for (const letters of this.#letters.values())
+      await letters.check(open.get(letters.group) ?? Infinity, this.isInUse, this.#calls);
     const unsaved = [...existing.values()]
       .filter((group) => !this.#queues.isDeadGroup(group))
       .map(({ group }) => group);
@@ -182,7 +190,7 @@ export class GroupsRestore {
   /** Call this after all positions are set. */
   async markLetters(): Promise<void> {
     for (const letters of this.#letters.values())
-      if (!this.#retired.has(letters.group)) await letters.apply(this.#calls);
+      if (!this.#retired.has(letters.group) && !(this.isInUse && letters.wasMarked)) await letters.apply(this.#calls);
   }
 
   /** Under a leader of 0.13.0, a queue cannot become ready while its `QUEUE.dead` is paused. So a pause of that group is not restored. */

@@ -37,6 +37,8 @@ export class LettersRestore {
   /** One for each letter in the file. An open letter needs none. */
   readonly #actions: (Action | undefined)[] = [];
   #bytes = 0;
+  /** Whether an earlier run has verified the letters and marked some. Since then, the nodes may have removed finished ones (R74). */
+  wasMarked = false;
 
   constructor({ group, letters }: ListedGroup) {
     this.stream = deadLettersOf(group);
@@ -64,6 +66,15 @@ export class LettersRestore {
     if (!settings.keep || this.#bytes <= streamLimits.keptBytes) return piece;
     const isFinished = offsets.map((offset) => this.#actionFor(offset) === 'discard');
     return { ...piece, values: values.map((value, i) => (isFinished[i] ? erasedLetter : value)) };
+  }
+
+  /** Call this before anything is written, with the number of the group's open letters in the cluster. */
+  async check(open: number, isInUse: boolean, calls: StreamCalls): Promise<void> {
+    if (!this.#actions.includes('discard')) return;
+    const [row] = await calls.listPage({ prefix: this.stream, limit: 1 });
+    if (row?.stream !== this.stream) return;
+    // The nodes truncate nothing while the group is paused.
+    this.wasMarked = open < row.messages || (isInUse && row.messages < this.#actions.length);
   }
 
   /** Call this after all streams are restored, because a replayed letter waits in the stream that it came from. */

@@ -99,6 +99,11 @@ export async function verifyAndPlace(
   const check = async (expected: Expected, scanned: Map<string, RawMessage[]>): Promise<void> => {
     const { settings, timers, count, digest, positions, finish, row } = expected;
     const mayBeGone = (): boolean => expected.mayBeCleanedUp || hasTimeRunOut(settings, plan);
+    if (plan.groups.hasMarked(settings.stream)) {
+      streams++;
+      messages += count;
+      return;
+    }
     const all = scanned.get(settings.stream);
     const found = row && (await readBack(all?.length === row.messages ? all : messagesOf(row, calls), expected));
     if (found === undefined && mayBeGone()) return;

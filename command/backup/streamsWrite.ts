@@ -25,6 +25,7 @@ export async function writeStreams(plan: StreamsPlan, job: RestoreJob): Promise<
   for await (const piece of piecesToRestore(plan, job)) {
     if (!plan.names.has(piece.settings.stream))
       throw new ExitError('failed', 'the backup of streams was changed while it was being restored');
+    if (plan.groups.hasMarked(piece.settings.stream)) continue;
     const row = writer ? undefined : await finder.find(piece.settings.stream);
     const share = writer || row ? Number.POSITIVE_INFINITY : shareOfWrite(piece);
     if (share > 1) {

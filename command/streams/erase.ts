@@ -73,6 +73,8 @@ async function removeAll(names: readonly string[], context: CommandContext) {
   const obstacles: string[] = [];
   const record = names[0] as string;
   const parent = await parentOf(record, calls, signal);
+  const eraser = new LetterEraser(names, calls, context);
+  const letters = await eraser.countUnfinished();
   // The nodes delete a job's other streams with its record, so we look at all streams before we delete one.
   for (const name of names) if ((await stateOf(name, calls, signal)) === 'exists') deleted.push(name);
   for (const name of names) {
@@ -85,9 +87,8 @@ async function removeAll(names: readonly string[], context: CommandContext) {
   for (const name of names) obstacles.push(...(await eraseCopies(name, calls, signal)));
   obstacles.push(...(await obstaclesInParent(record, parent, calls, signal)));
   // The streams are gone, so only dead letters can still bring their messages to a worker.
-  const eraser = new LetterEraser(names, calls, context);
   await eraser.run();
-  return { deleted, letters: eraser.discarded, obstacles: [...obstacles, ...eraser.obstacles] };
+  return { deleted, letters, obstacles: [...obstacles, ...eraser.obstacles] };
 }
 
 /** A deleted stream is `held` for as long as forks need its messages. */

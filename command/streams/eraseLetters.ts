@@ -47,19 +47,28 @@ interface Unfinished {
 }
 
 export class LetterEraser {
-  /** The number of open letters that were discarded, and of replays that were cancelled. */
-  discarded = 0;
   /** Why some letters are still there, and what to do about that. */
   obstacles: string[] = [];
   readonly #names: readonly string[];
   readonly #calls: StreamCalls;
   readonly #context: CommandContext;
 
-  /** `names` are the erased stream and its snapshot. They must have been deleted already. */
+  /** `names` are the erased stream and its snapshot. They must be deleted before `run`. */
   constructor(names: readonly string[], calls: StreamCalls, context: CommandContext) {
     this.#names = names;
     this.#calls = calls;
     this.#context = context;
+  }
+
+  /** The number of letters that are open or wait for their replay. Call it first, because deleting a stream discards its own. */
+  async countUnfinished(): Promise<number> {
+    let count = 0;
+    for (const { group, dead, replaying } of await this.#calls.listGroups()) {
+      if (dead + replaying === 0) continue;
+      for await (const letter of this.#calls.deadLetters(group, { replaying: true }))
+        if (isFrom(letter, this.#names)) count++;
+    }
+    return count;
   }
 
   /** Until a letter is gone, a worker can fail it and so make a new one. Only a pass that removes nothing shows that none is left. */
@@ -76,7 +85,7 @@ export class LetterEraser {
     const { log, signal } = this.#context;
     const groups = await this.#calls.listGroups();
     for (const { group } of groups.filter(({ dead }) => dead > 0))
-      for (const stream of this.#names) this.discarded += await log.group(group).discard({ stream, signal });
+      for (const stream of this.#names) await log.group(group).discard({ stream, signal });
 
     // The listing omits what the token may not read. If that could hold letters, we try to read it anyway, and so fail.
     const affected = groups.filter(
@@ -129,15 +138,12 @@ export class LetterEraser {
       this.#report(dead, `because it has forks. Delete the streams that are listed as "fork of ${dead}".`);
       return false;
     }
-    this.discarded += erased.filter(isRemovable).length;
 
     if (needed) {
       // Letters of letters name another stream, so they are still open. The letters that cannot be discarded wait for their replay.
       let replaying = 0;
-      for (const letter of erased.filter((offset) => !isRemovable(offset))) {
-        if ((await log.group(group).discard({ letter, signal })) > 0) this.discarded++;
-        else replaying++;
-      }
+      for (const letter of erased.filter((offset) => !isRemovable(offset)))
+        if ((await log.group(group).discard({ letter, signal })) === 0) replaying++;
       const warning = `Until then, a worker can still get ${counted(replaying, 'dead letter')} by a replay. To prevent that: ${called} group ${group} --pause`;
       this.#report(
         dead,

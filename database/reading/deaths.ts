@@ -5,9 +5,7 @@
  * becomes a dead letter of that group, and the leader replays that later (../decide/jobs/repeats.ts).
  */
 
-import type { GroupRow, Point } from '../schema/groupRows.ts';
-import { deathsGroupOf, queueNameOf, queueOfDeathsGroup } from '../schema/jobNames.ts';
-import { erasedLetter } from '../schema/letters.ts';
+import { deathsGroupOf, queueNameOf } from '../schema/jobNames.ts';
 import type { StreamRow } from '../schema/rows.ts';
 import type { Group } from '../table/groups/group.ts';
 import { isDeathsGroup } from '../table/groups/shortlists.ts';
@@ -36,17 +34,4 @@ export function isNeededForOnDead(table: Table, { name, job }: StreamRow): boole
   const group = findDeathsGroup(table, queue);
   if (!group) return false;
   return awaitsOnDead(table, queue, job.letter.count) || countOpenLetters(table, group) + group.letters.replaying > 0;
-}
-
-/** A new `onDead` gets an earlier death only if nobody has dealt with it yet. This erases the others among the letters of a lease. */
-export function withoutSettledDeaths<Letter extends Point & { readonly value: Buffer }>(
-  table: Table,
-  group: GroupRow,
-  letters: readonly Letter[],
-): readonly Letter[] {
-  const own = isDeathsGroup(group) && table.groups.named(queueOfDeathsGroup(group.name) as string);
-  if (!own) return letters;
-  return letters.map((letter) =>
-    letter.offset < group.id && own.letters.isFinished(letter.count) ? { ...letter, value: erasedLetter } : letter,
-  );
 }

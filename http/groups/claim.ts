@@ -9,7 +9,7 @@ import { isError, type RequestError, type StreamsView } from '../../actors/facad
 import { HttpError, refusalOf } from '../../api/errors.ts';
 import { maxLetterBytes } from '../../database/decide/groups/deadLetters.ts';
 import { claimBytes, type LeasedMessage } from '../../database/decide/groups/delivery.ts';
-import { withoutSettledDeaths } from '../../database/reading/deaths.ts';
+import { asDelivered } from '../../database/decide/jobs/spentLetters.ts';
 import { deadLettersOf, type GroupRow, type Position } from '../../database/schema/groupRows.ts';
 import { bytesOf } from '../../database/schema/steps.ts';
 import { all, type Task } from '../../protocol/task.ts';
@@ -140,9 +140,8 @@ export class Claim {
       attempts.set(lease, yield* ending);
     }
     yield* readLeases(this.#ports, leases, (lease, found) => {
-      const messages = found?.kind === 'deliver' && found.messages;
-      const shown = messages && !lease.position.letter ? withoutSettledDeaths(view.table, group, messages) : messages;
-      const fields = shown ? this.#fieldsOf(lease, shown) : null;
+      const messages = found?.kind === 'deliver' && asDelivered(view.table, group, lease.position, found.messages);
+      const fields = messages ? this.#fieldsOf(lease, messages) : null;
       attempts.set(lease, fields);
       if (!found) this.#held.delete(lease);
       return found && fields === null ? noting(lease, this.#end(view.table, group, lease, found)) : undefined;

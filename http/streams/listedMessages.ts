@@ -6,6 +6,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Envelope } from '../../api/envelopes.ts';
 import { HttpError } from '../../api/errors.ts';
+import { withoutAnySpentLetters } from '../../database/decide/jobs/spentLetters.ts';
 import type { StreamMessage } from '../../database/reading/reading.ts';
 import { offsetText, timeText } from '../../database/schema/envelopes.ts';
 import type { TableSnapshot } from '../../database/table/table.ts';
@@ -27,7 +28,8 @@ export async function* messageLinesOf(
   while (!(index instanceof HttpError) && index < view.commitIndex) {
     const batches = await streams.scan(index, pieceBytes);
     if ('kind' in batches) return;
-    yield Buffer.from(messagesBelow({ table }, prefix, batches, from, view.commit).map(lineOf).join(''));
+    const messages = messagesBelow({ table }, prefix, batches, from, view.commit);
+    yield Buffer.from(withoutAnySpentLetters(view.table, messages).map(lineOf).join(''));
     index = batches.at(-1)?.endIndex ?? view.commitIndex;
     await nextTurn();
   }

@@ -6,6 +6,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isError, type StreamsFacade, type StreamsView } from '../../actors/facade.ts';
 import { HttpError, refusalOf } from '../../api/errors.ts';
+import { withoutAnySpentLetters } from '../../database/decide/jobs/spentLetters.ts';
 import { readableWritesOf } from '../../database/reading/readableWrites.ts';
 import { hasGapBefore, isOutdated, messagesIn, type StreamMessage } from '../../database/reading/reading.ts';
 import { streamSizes } from '../../database/schema/limits.ts';
@@ -84,7 +85,7 @@ export class PrefixReader implements Reader {
       this.offset =
         messages.length < all.length ? (messages.at(-1)?.offset ?? 0) : Math.min(last.endLamport, this.#upTo);
       this.#index = batches.findLast(({ endLamport }) => endLamport <= this.offset)?.endIndex ?? index;
-      if (messages.length > 0) return messages;
+      if (messages.length > 0) return withoutAnySpentLetters(view.table, messages);
       for (const { bytes } of batches) scanned += bytes.length;
     }
     return [];

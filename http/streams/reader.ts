@@ -2,6 +2,7 @@
 
 import { isError, type StreamsFacade, type StreamsView } from '../../actors/facade.ts';
 import { HttpError, refusalOf } from '../../api/errors.ts';
+import { withoutSpentLetters } from '../../database/decide/jobs/spentLetters.ts';
 import {
   hasGapBefore,
   isOutdated,
@@ -127,7 +128,9 @@ export class StreamReader implements Reader {
       const messages = firstPiece(messagesIn(this.row, chunks, this.offset, upTo));
       this.offset = messages.at(-1)?.offset ?? upTo;
       this.#dropFreshUpTo(this.offset);
-      if (messages.length > 0) return messages;
+      if (messages.length === 0) continue;
+      const view = this.streams.view();
+      return isError(view) ? refusalOf(view) : withoutSpentLetters(view.table, row, messages);
     }
     this.offset = this.row.tail;
     return [];

@@ -1,7 +1,9 @@
 /** Reads a stream or a prefix backwards, for a client that wants its newest messages. */
+
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import { HttpError, refusalOf } from '../../api/errors.ts';
+import { withoutAnySpentLetters, withoutSpentLetters } from '../../database/decide/jobs/spentLetters.ts';
 import { isOutdated, messagesIn, partsOf, rangeOfPart, type StreamMessage } from '../../database/reading/reading.ts';
 import { streamSizes } from '../../database/schema/limits.ts';
 import type { StreamRow } from '../../database/schema/rows.ts';
@@ -65,7 +67,7 @@ export async function messagesBefore(
   if (lacksPart) return unreadable;
   if (found.length === 0 && stream.first > 0 && stream.first < before)
     return offsetGone(stream.name, 0, stream.cut.count > 0 ? 'truncated' : 'trimmed');
-  return firstPiece(found.slice(-count).reverse()).reverse();
+  return withoutSpentLetters(now.table, stream, firstPiece(found.slice(-count).reverse()).reverse());
 }
 
 /** Whether the messages themselves show that they are the last `count` before an offset, or all of those. */
@@ -116,7 +118,10 @@ export async function prefixMessagesBefore(
     span = Math.ceil(isShort ? span / 4 : span * 1.5);
     if (isShort) continue;
     // The log's start may lie inside a compacted batch.
-    found = [...messagesBelow(view, prefix, batches, view.start - 1, previous - 1), ...found];
+    found = [
+      ...withoutAnySpentLetters(view.table, messagesBelow(view, prefix, batches, view.start - 1, previous - 1)),
+      ...found,
+    ];
     high = batches[0].baseIndex - 1;
     previous = Math.min(previous, high > floor ? batches[0].baseLamport : view.start);
     if (firstPiece(found).length < found.length) break;

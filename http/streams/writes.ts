@@ -1,4 +1,4 @@
-/** `PUT`, `POST` and `DELETE /v1/stream/NAME`. Each becomes one write, and is answered from what the leader logged (R44). */
+/** `PUT` and `POST /v1/stream/NAME`. Each becomes one write, and is answered from what the leader logged (R44). */
 
 import type { NodeFacade } from '../../actors/facade.ts';
 import { errors, HttpError, orThrow } from '../../api/errors.ts';
@@ -11,12 +11,11 @@ import type { Lamport } from '../../protocol/epoch.ts';
 import type { Exchange } from '../exchange.ts';
 import { archiveWaitFor, withArchiveWait } from '../load/archiveWait.ts';
 import type { Write } from '../request/writes.ts';
-import { answered, directRoute, koaRoute, route } from '../routing/route.ts';
+import { answered, directRoute, koaRoute } from '../routing/route.ts';
 import { answer, type FailureReason, failureOf, positionHeaders, producerHeaders, setHeaders } from './answers.ts';
 import { commit, type Result, type WriteNeeds } from './calls.ts';
 import { hasSettings, isForgotten, requireSettings, tableAfter } from './conditions.ts';
 import { appendRequestOf, createRequestOf } from './headers.ts';
-import { carryOut } from './lifetime.ts';
 import { StreamReader } from './reader.ts';
 import { messagesOf } from './values.ts';
 import { viewAt } from './views.ts';
@@ -165,9 +164,3 @@ function appendedMessages(contentType: string | null, body: Buffer): readonly Bu
     ? new HttpError('HEADER_INVALID', 'an append needs the Content-Type of its stream')
     : messages;
 }
-
-export const deleteStream = route(api.deleteStream, async ({ edge, ctx, params: { name }, write }) => {
-  const { headers } = ctx.req;
-  if (hasSettings(headers)) await requireSettings(edge.node, name, headers, write.timeoutMs);
-  return carryOut(edge, ctx, { kind: 'delete', name }, write);
-});

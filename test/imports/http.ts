@@ -7,7 +7,7 @@ const order = [
   ...['chaos.ts', 'health/', 'exchange.ts', 'connections/', 'load/', 'request/', 'answer/', 'auth/', 'socket/'],
   ...['edge.ts', 'routing/'],
   // The handlers.
-  ...['cluster/', 'messages/', 'leases/', 'streams/', 'groups/', 'queues/', 'deadLetters/', 'restore/'],
+  ...['cluster/', 'messages/', 'leases/', 'streams/', 'groups/', 'queues/', 'deadLetters/', 'deletion/', 'restore/'],
   ...['metrics/', 'live/', 'docs/', 'socketRoutes.ts', 'sessionRoutes.ts', 'chaosRoutes.ts'],
   // What assembles them.
   ...['routes.ts', 'app.ts', 'server.ts'],

@@ -18,8 +18,12 @@ export interface Letter {
 
 export function letterOf(message: StreamMessage): Letter {
   const members = membersIn(message.value) ?? new Map<string, string>();
-  const stream = parsed(members.get('stream'));
-  return { message, members, stream: typeof stream === 'string' && nameError(stream) === null ? stream : null };
+  return { message, members, stream: streamIn(members) };
+}
+
+export function streamIn(members: Letter['members'] | undefined): string | null {
+  const stream = parsed(members?.get('stream'));
+  return typeof stream === 'string' && nameError(stream) === null ? stream : null;
 }
 
 /** The members of the envelope that the letter was made from. Returns null if it has none, as a note of lost messages does. */

@@ -95,6 +95,14 @@ Operating('the library lists, describes, retries and cancels', (user) =>
   }),
 );
 
+Operating('deleting a failed instance leaves its error in no dead letter', (user) =>
+  withLog(user, async (log) => {
+    const { orders } = await aShop(log);
+    for (const id of ['broken', 'gone']) await orders.delete(id);
+    assert.not.match((await user.succeeds('read --stream dead/*')).out, 'ECONNRESET');
+  }),
+);
+
 Operating('a mistaken filter or name does not pass for an answer', (user) =>
   withLog(user, async (log) => {
     const { orders } = await aShop(log);

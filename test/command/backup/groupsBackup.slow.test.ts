@@ -122,7 +122,8 @@ Groups('dead letters are open, finished or waiting for their replay, as they wer
   await settle(user, 'g', forGood);
   await put(user, 'jobs/deleted', 'orphan');
   await settle(user, 'g', forGood);
-  await user.call('DELETE', 'jobs/deleted');
+  await user.node.call('POST', '/v1/append', { appends: [{ stream: 'jobs/deleted', finish: { keep_seconds: 60 } }] });
+  await user.node.call('POST', '/v1/delete', { prefix: 'jobs/deleted', finished: true });
   const letters = (await linesAt(user, '/v1/groups/g/dead')).map(({ letter }) => letter);
   await user.node.call('POST', '/v1/truncate', { stream: 'dead/g', before: letters[1] });
   await post(user, 'g/replay', { letter: letters[1] });

@@ -54,6 +54,12 @@ async function groupWithLetters(user: User, ...people: readonly ('ann' | 'bob')[
   return mail;
 }
 
+/** Deletes Ann's stream as a cleanup does, which leaves her letters open. */
+async function cleanUp({ node }: User): Promise<void> {
+  await node.call('POST', '/v1/append', { appends: [{ stream: 'c/ann', finish: { keep_seconds: 3_600 } }] });
+  assert.match(`${await node.call('POST', '/v1/delete', { prefix: 'c/ann', finished: true })}`, '"streams":1');
+}
+
 async function assertUnreadable(user: User): Promise<void> {
   assert.not.match((await user.succeeds('read --stream *')).out, secret);
 }
@@ -62,11 +68,11 @@ const histories: Readonly<Record<string, (mail: Group, user: User) => Promise<un
   'is open': async () => {},
   'waits for its replay': (mail) => mail.post('replay', { stream: 'c/ann' }),
   'waits for its replay, and whose stream is deleted': async (mail, user) => {
-    await user.succeeds('streams --delete c/ann --yes');
+    await cleanUp(user);
     await mail.post('replay', { stream: 'c/ann' });
   },
   'waits for its replay in a paused group': async (mail, user) => {
-    await user.succeeds('streams --delete c/ann --yes');
+    await cleanUp(user);
     await mail.post('pause');
     await mail.post('replay', { stream: 'c/ann' });
   },
@@ -98,7 +104,7 @@ for (const [words, history] of Object.entries(histories))
 for (const failure of [{ retry_after_ms: 0 }, forGood])
   Erase(`does not let a leased letter come back after the failure ${JSON.stringify(failure)}`, async (user) => {
     const mail = await groupWithLetters(user, 'ann');
-    await user.succeeds('streams --delete c/ann --yes');
+    await cleanUp(user);
     await mail.post('replay');
     const leased = await mail.claim();
     assert.match((await user.succeeds('streams --erase c/ann --yes')).out, 'Discarded 1 dead letter.');
@@ -126,7 +132,7 @@ Erase('removes letters of letters, whether they are open or wait for their repla
 Erase('removes a letter of a letter that is the last write in the log', async (user) => {
   const mail = await groupWithLetters(user, 'ann');
   const audit = await new Group(user, 'audit').create('dead/mail');
-  await user.succeeds('streams --delete c/ann --yes');
+  await cleanUp(user);
   await mail.post('discard');
   await audit.drain('fail');
   await user.succeeds('streams --erase c/ann --yes');
@@ -135,7 +141,7 @@ Erase('removes a letter of a letter that is the last write in the log', async (u
 
 Erase('finds a letter that dies again while the command runs', async (user) => {
   const mail = await groupWithLetters(user, 'ann');
-  await user.succeeds('streams --delete c/ann --yes');
+  await cleanUp(user);
   await mail.post('replay');
   const failAgain = async (path: string): Promise<void> => {
     if (path.includes('replaying=true')) await mail.drain('fail');
@@ -157,7 +163,7 @@ for (const isReplaying of [false, true])
 
 Erase('says so if a letter that it cannot remove still waits for its replay', async (user) => {
   const mail = await groupWithLetters(user, 'bob', 'ann');
-  await user.succeeds('streams --delete c/ann --yes');
+  await cleanUp(user);
   await mail.post('replay', { stream: 'c/ann' });
   await user.fails('streams --erase c/ann --yes', /a worker can still get 1 dead letter .* group mail --pause/);
   await mail.post('discard');

@@ -139,7 +139,8 @@ test(
     await append(node, { stream: 'in/deleted', base64: ['AP8='] }, { stream: 'in/trimmed', values: [1] });
     await group.drain('fail', { error: 'first' });
     const letters = await group.dead();
-    await callAt(node, '/v1/stream/in/deleted', { method: 'DELETE' });
+    await append(node, { stream: 'in/deleted', finish: { keep_seconds: 3_600 } });
+    assert.is((await post(node, 'delete', { prefix: 'in/', finished: true })).json.streams, 1);
     assert.is(await group.take('replay'), 2);
     await trimAll(node);
     await node.kill();

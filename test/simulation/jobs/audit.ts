@@ -4,6 +4,7 @@
  * - Every record has metadata, and an open job has the state that follows from its timer and its position (jobState.ts).
  * - A job that has ended has no timer, no waiting letter and no unique key, and no worker gets it.
  * - Each letter that is being replayed belongs to one open job.
+ * - The letter that an ended job names is not being replayed.
  * - Unless a shared stream is leased, its position stands before an open job, or at its end.
  * - At most one job has a unique key.
  * - Each stream of steps belongs to a job, and no worker gets it. A parked job lacks messages there (R157, R159).
@@ -43,6 +44,7 @@ export function audit(table: Table, queue: string): void {
     if (!isOpen(job)) {
       const isAtRest = !table.timers.hasAny(id) && group.lagOf(table.streams.get(id)!) === 0;
       assert.ok(isAtRest && job.unique === undefined, `a job has ended, but may run: ${about}`);
+      if (job.letter) assert.not.ok(group.letters.isReplaying(job.letter), `an ended job is being replayed: ${about}`);
       continue;
     }
     assert.is(job.state, stateOf(table, group, record), about);

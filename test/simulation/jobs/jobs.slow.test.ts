@@ -103,6 +103,30 @@ Jobs('a job that waits for its replay in a sequence is not cleaned up', async ()
   assert.equal(world.counts, { waiting: 1 });
 });
 
+Jobs('a finished letter goes with its job, and both wait for onDead after a successful replay', async () => {
+  const world = new QueueWorld(1);
+  await world.declare(null, 60);
+  await world.ask(putGroup('q.died', 'dead/q'));
+  const state = () => [world.table.named('dead/q')?.cut.count, world.counts];
+  await world.ask(...jobSteps('a', 1));
+  await world.fail((await world.claim())!, true);
+  await world.run(100);
+  await world.act('retry', { letters: await world.openLetters() });
+  await world.complete((await world.claim())!);
+  await world.run(90_000);
+  assert.equal(state(), [0, { done: 1 }]);
+
+  await world.ask(step({ kind: 'deleteGroup', group: world.table.groups.named('q.died')!.row.id }));
+  await world.ask(...jobSteps('b', 2));
+  await world.fail((await world.claim())!, true);
+  await world.run(100);
+  await world.act('cancel', { letters: await world.openLetters() });
+  await world.run(30_000);
+  assert.equal(state(), [1, {}]);
+  await world.run(50_000);
+  assert.equal(state(), [2, {}]);
+});
+
 for (const isDeclared of [true, false])
   Jobs(`a job runs where its copy arrives, whatever it says of a sequence (declared: ${isDeclared})`, async () => {
     const world = new QueueWorld(1);
@@ -325,6 +349,8 @@ for (const seed of seeds(40))
     await world.run(30_000);
     const left = Array.from(world.table.streams.within(rangeBelow('jobs/q/')), ({ row }) => row.name);
     assert.equal([world.counts, left.filter((name) => !name.includes('/schedules/'))], [{}, []]);
+    const dead = world.table.named('dead/q');
+    assert.is(dead?.cut.count, dead?.count, 'a finished letter has outlived its job');
   });
 
 Jobs.run();

@@ -1,5 +1,5 @@
 /**
- * Runs the leader's background tasks: writing dead letters (R90), measuring them (R74), repeating calls of `onDead` (R91), sweeping
+ * Runs the leader's background tasks: writing dead letters (R90), measuring and removing them (R74), repeating calls of `onDead` (R91), sweeping
  * queues (R93), and cancelling the children of cancelled jobs (R165). Each has one batch in flight at a time.
  *
  * A task goes on after a write or a pause only when the leader asks for its next entry. So it ends with the leader's term, and the next
@@ -11,6 +11,7 @@ import { measureLetters } from '../../../../database/decide/jobs/measuring.ts';
 import { migrationOfQueues } from '../../../../database/decide/jobs/migration/deadGroup.ts';
 import { cancelOrphans } from '../../../../database/decide/jobs/orphans.ts';
 import { repeatCalls } from '../../../../database/decide/jobs/repeats.ts';
+import { removeSpentLetters } from '../../../../database/decide/jobs/spentLetters.ts';
 import { Sweep } from '../../../../database/decide/jobs/sweep.ts';
 import type { BackgroundTaskPorts, Journal } from '../../../../database/decide/streams/journal.ts';
 import {
@@ -31,7 +32,7 @@ import type { Core } from '../../core.ts';
 
 type Write = (journal: Journal) => void;
 /** A sweep is named by its queue's group. */
-type BackgroundTaskName = 'deaths' | 'measuring' | 'orphans' | 'repeats' | GroupId;
+type BackgroundTaskName = 'deaths' | 'measuring' | 'orphans' | 'repeats' | 'spentLetters' | GroupId;
 
 export class BackgroundTasks {
   readonly #core: Core;
@@ -74,7 +75,10 @@ export class BackgroundTasks {
   #startNew(): void {
     const { shortlists } = this.#ports.committed.groups;
     if (shortlists.get('dying').size > 0) this.#start('deaths', () => recordDeaths(this.#ports));
-    if (shortlists.get('withLetters').size > 0) this.#start('measuring', () => measureLetters(this.#ports));
+    if (shortlists.get('withLetters').size > 0) {
+      this.#start('measuring', () => measureLetters(this.#ports));
+      this.#start('spentLetters', () => removeSpentLetters(this.#ports));
+    }
     if (shortlists.get('ofDeaths').size > 0) this.#start('repeats', () => repeatCalls(this.#ports));
     if (this.#ports.committed.jobs.hasOrphans) this.#start('orphans', () => cancelOrphans(this.#ports));
     for (const group of shortlists.get('unsweptQueues'))
