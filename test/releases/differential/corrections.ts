@@ -25,6 +25,13 @@ export interface Correction {
 
 export const corrections: readonly Correction[] = [
   {
+    reason:
+      "A generated id has a form that tells it from a caller's own. It is shorter, and so are the messages that hold it.",
+    operations: ['addJob', 'storeStep'],
+    label: /^(?:options|child: body\.job\.id)/,
+    is: /^listings.*JOB_ID/s,
+  },
+  {
     reason: 'A first back-off above the maximum in the same call was accepted, and never applied.',
     operations: ['putGroup', 'putQueue'],
     label: /backoff_ms = /,
