@@ -21,7 +21,7 @@ export function checkFirstRuns(
   let checks: Promise<void>[] | undefined;
   for (const { stream, timers } of appends)
     for (const name in timers) {
-      const { cron, at } = { cron: undefined, ...timers[name] };
+      const { cron, at } = { cron: undefined, at: undefined, ...timers[name] };
       if (cron === undefined || at === undefined || !(+new Date(plainTime(at)) < source.runtime.now() - recentMs))
         continue;
       checks ??= [];

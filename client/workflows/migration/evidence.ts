@@ -35,7 +35,7 @@ export async function adopt(
   const { signal, timeoutMs } = bounds();
   const [state, timers] = await Promise.all([
     reportedStateOf(source, stream, bounds),
-    listings.listTimers<Message>(source, stream, { signal, timeoutMs }),
+    listings.listTimers<Message>(source, stream, { ...(signal && { signal }), ...(timeoutMs && { timeoutMs }) }),
   ]);
   const newer = await readAll<Message>(source, stream, { ...bounds(), after: history.offset });
   for (const message of newer) history.add(message);
