@@ -17,6 +17,7 @@ import { type Reader, StreamReader } from '../../../http/streams/reader.ts';
 import { messagesBefore, prefixMessagesBefore } from '../../../http/streams/scrollback.ts';
 import { offsetBefore } from '../../../http/streams/timeSearch.ts';
 import type { Index, Lamport, NodeId } from '../../../protocol/epoch.ts';
+import { objectIn } from '../../../protocol/formats/json.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
 import type { SimulatedCluster } from '../../support/simulatedCluster.ts';
 import { SimulatedProcess } from '../../support/simulatedProcess.ts';
@@ -58,6 +59,12 @@ async function readToEnd(reader: Reader): Promise<Shown[] | HttpError> {
   return shown;
 }
 
+/** A copy leaves nothing of a finished letter, and a read that hides one leaves the name of its stream (R74). */
+function isStubOf(letter: Buffer, shown: Buffer): boolean {
+  if (shown.equals(erasedLetter)) return true;
+  return shown.toString().startsWith('{"erased":true,') && objectIn(shown).stream === objectIn(letter).stream;
+}
+
 function differenceOf(
   shown: readonly Shown[],
   atFirst: readonly TwinMessage[],
@@ -68,7 +75,7 @@ function differenceOf(
   for (const [i, { offset, value, time }] of shown.entries()) {
     const original = allowed.get(offset);
     if (!original) return `returns a message at ${offset}, where the twin has none`;
-    const isErased = value.equals(erasedLetter) && original.stream.mayBeErased(offset, lastCommit);
+    const isErased = isStubOf(original.value, value) && original.stream.mayBeErased(offset, lastCommit);
     if (!(isErased || value.equals(original.value)) || original.time !== time)
       return `returns another message at ${offset}`;
     if (offset <= (shown[i - 1]?.offset ?? 0)) return `returns the message ${offset} out of order`;
