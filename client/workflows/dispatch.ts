@@ -7,7 +7,7 @@
 import { byteLength } from '../messages/write.ts';
 import { hashOf } from '../streams/calls.ts';
 import type { Append, Due } from '../types.ts';
-import { causeOf, type Effect, type Instance, isTask, keyOf, type Timer } from './instance.ts';
+import { causeOf, type Effect, type Instance, isTask, keyOf, type Timer, withoutNonce } from './instance.ts';
 import { outcomeTypeOf } from './messages.ts';
 
 export type Timers = NonNullable<Append['timers']>;
@@ -17,7 +17,7 @@ export const taskTtlSeconds = 60;
 const maxTasksInWrite = 98;
 export const maxTimersInWrite = 1_000;
 
-export const taskStreamOf = (stream: string, key: string): string => `tasks/${stream}/${key}`;
+export const taskStreamOf = (stream: string, key: string): string => `tasks/${stream}/${withoutNonce(key)}`;
 export const instanceStreamOf = (task: string): string => task.slice('tasks/'.length, task.lastIndexOf('/'));
 
 export function fitsInOneWrite(effects: readonly Effect[]): boolean {

@@ -84,6 +84,8 @@ interface TaskBase extends EffectBase {
   /** It waits until an operator retries the failed instance. */
   readonly isHeld?: true | undefined;
   readonly setbacks?: Setbacks | undefined;
+  /** A random end for its key (nonces.ts). */
+  readonly nonce?: string | undefined;
 }
 /** How often a task has asked to be run later, crashed its worker and timed out, and what happened last. */
 export interface Setbacks {
@@ -169,7 +171,9 @@ export interface Instance {
 export const runMark = '*';
 
 export const causeOf = ({ run }: Instance, { id }: Effect): string => `${run}.${id}`;
-export const keyOf = (instance: Instance, effect: Effect): string => causeOf(instance, effect).replace(runMark, '');
+export const keyOf = (instance: Instance, task: TaskEffect): string =>
+  `${causeOf(instance, task).replace(runMark, '')}${task.nonce ? `-${task.nonce}` : ''}`;
+export const withoutNonce = (key: string): string => key.replace(/(?<=\.\d+)-\w+$/, '');
 
 export const isTask = (effect: Effect): effect is TaskEffect => effect.kind !== 'timer';
 export function inProgress(instance: Instance | null): Effect[] {

@@ -5,7 +5,7 @@ import { RetryLater } from '../../../client/common/handlerErrors.ts';
 import type { Consumer, Envelope } from '../../../client/types.ts';
 import { foldWith } from '../../../client/workflows/fold.ts';
 import { History } from '../../../client/workflows/history.ts';
-import { runMark } from '../../../client/workflows/instance.ts';
+import { runMark, withoutNonce } from '../../../client/workflows/instance.ts';
 import { type Message, startType } from '../../../client/workflows/messages.ts';
 import { snapshotOf } from '../../../client/workflows/snapshots.ts';
 import { taskOf, workflows } from '../../../client/xstate.ts';
@@ -53,7 +53,7 @@ export class GeneratedWorkflows {
     const begin = (args: object): number => {
       const { key, retries } = taskOf(args as never);
       // A worker that is paused or cut off between its read and the task's start cannot know that another has taken over.
-      const seenAt = this.#outcomes.get(key);
+      const seenAt = this.#outcomes.get(withoutNonce(key));
       if (seenAt !== undefined && this.#journal.disturbances(machine.name, seenAt).length === 0)
         this.#journal.report('L16', `the task ${key} begins after its outcome was recorded`);
       return retries;
