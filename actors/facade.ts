@@ -154,6 +154,8 @@ export interface StreamsView {
   /** The same two points as log indexes, for `scan`. */
   readonly commitIndex: Index;
   readonly startIndex: Index;
+  /** After a restore from a backup, lower offsets are those of the old cluster. Otherwise it is 0. */
+  readonly firstOffset: Lamport;
   /** The start of what is on the disks. What lies between `start` and this is only in the archive. */
   readonly localStart: Lamport;
   readonly localStartIndex: Index;

@@ -91,7 +91,7 @@ const restoration = field.object(
   {
     first_offset: field.nullish(
       field.integer(
-        'Makes a cluster without streams skip all lower offsets and lease numbers. It needs `write` for all streams.',
+        'Makes a cluster without streams skip all lower offsets and lease numbers, and refuse reads from those offsets. It needs `write` for all streams.',
         1,
         maxFirstOffset,
       ),

@@ -11,6 +11,7 @@ import { ResponseStream } from '../answer/responseStream.ts';
 import type { LiveExchange } from '../exchange.ts';
 import type { AnswerTurn } from '../load/answerTurn.ts';
 import { archiveWaitFor, withArchiveWait } from '../load/archiveWait.ts';
+import { otherLog } from '../request/lamportTime.ts';
 import { answered, route } from '../routing/route.ts';
 import {
   answer,
@@ -39,11 +40,19 @@ export const readStream = route(api.readStream, async ({ edge, ctx, turn, params
   const offset = typeof wanted.offset === 'number' ? wanted.offset : 0;
   const view = await viewToRead(edge.node, ctx, query, offset);
   if (offset > view.commit) throw invalid(`the log has not reached the offset ${offsetText(offset)}`);
+  if (offset > 0 && offset < beginningOf(view))
+    throw otherLog(
+      edge.node,
+      `the offset ${offsetText(offset)} is from before this cluster was restored from a backup`,
+    );
   const streams = withArchiveWait(edge.node.streams, archiveWaitFor(query.timeout));
   // Live readers have their own memory budget (liveReaders.ts).
   await answerRead(edge, ctx, turn, wanted.live ? streams : turn.counting(streams), view, name, wanted);
   return answered;
 });
+
+/** No read begins before this offset, so a reader is never handed one that would pass for the old cluster's. */
+const beginningOf = ({ firstOffset }: StreamsView): Lamport => firstOffset - 1;
 
 /** `name` may end in `*`. */
 async function answerRead(
@@ -66,7 +75,8 @@ async function answerRead(
     return sendLast(ctx, null, found.messages, Math.min(view.commit, wanted.before - 1));
   }
   if (!row) {
-    const after = start === 'first' ? firstIn(view) : typeof start === 'number' ? start : view.commit;
+    const asked = start === 'first' ? firstIn(view) : typeof start === 'number' ? start : view.commit;
+    const after = Math.max(asked, beginningOf(view));
     return read(edge, ctx, turn, new PrefixReader(streams, view, name.slice(0, -1), after, upTo), envelopes, wanted);
   }
   if (wanted.touches) edge.touches.read(row);
@@ -75,7 +85,7 @@ async function answerRead(
     // A read that had to begin again may have found newer messages.
     return sendLast(ctx, row, messages, Math.max(messages.at(-1)?.offset ?? 0, Math.min(row.tail, wanted.before - 1)));
   }
-  const after = await startOf(streams, view, row, start);
+  const after = Math.max(await startOf(streams, view, row, start), beginningOf(view));
   const form = wanted.hasEnvelopes ? envelopes : { contentType: row.settings.contentType, hasEnvelopes: false };
   const part = upTo === undefined || upTo >= row.tail ? row : { ...row, tail: upTo, isClosed: false };
   try {

@@ -17,3 +17,5 @@ export const streamsVersion = 5;
 export const removedDisksVersion = 8;
 /** Compacted batches, a horizon (R131), and short-lived keys that are counted apart. */
 export const compactionVersion = 10;
+/** A configuration with the offset to which a restore has skipped. */
+export const firstOffsetVersion = 11;

@@ -29,3 +29,6 @@ export const formatOfLastingIds = 11;
 
 /** A base may replace chunks of the archive (R152). Earlier releases would take those chunks for lost. */
 export const formatOfBases = 11;
+
+/** The log records the offset to which a restore has skipped, so that nodes can refuse those of the old cluster. */
+export const formatOfFirstOffset = 11;

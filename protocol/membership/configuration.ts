@@ -9,6 +9,7 @@
  *
  *   format u16 | revision f64 | voters varint | then each: id u16, disk text, sets u8 (1 now, 2 before), address text
  *   | in format 8, the removed disks follow the voters and are counted with them, with sets 0 and no address
+ *   | in format 11: first offset varint
  *   | in format 3, unless all of these have their default: time f64 | start: index f64, first id f64 | keys from f64
  *   | keep: bytes f64, seconds f64 | gap: first id f64, next id f64, wall time f64
  *   | in format 5, once the log has streams or an archive: table from f64 | Lamport time of the start f64
@@ -19,7 +20,7 @@ import { type ArchiveState, type IdGap, readArchiveState, type Start, writeArchi
 import type { LogPlace } from '../dedup/keyedWrites.ts';
 import { type Index, isNodeId, type Lamport, type NodeId, reachedByMajority } from '../epoch.ts';
 import { ByteReader, ByteWriter } from '../formats/bytes.ts';
-import { compactionVersion, removedDisksVersion } from '../formats/encodingVersions.ts';
+import { compactionVersion, firstOffsetVersion, removedDisksVersion } from '../formats/encodingVersions.ts';
 import { firstFormat } from '../formats/logFormats.ts';
 import {
   beforeCompaction,
@@ -90,6 +91,8 @@ export interface ConfigurationFields extends Partial<Extent>, Partial<Compaction
   /** Stream messages before this Lamport time have been trimmed (R50). */
   readonly startLamport?: Lamport;
   readonly archive?: ArchiveState | null;
+  /** In a log that was restored from a backup, no stream has an offset below this. Otherwise it is 0. */
+  readonly firstOffset?: Lamport;
 }
 
 const whole: Extent = {
@@ -125,6 +128,7 @@ export class Configuration implements ConfigurationFields, Extent, CompactionSta
   readonly tableFrom: Index;
   readonly startLamport: Lamport;
   readonly archive: ArchiveState | null;
+  readonly firstOffset: Lamport;
   readonly horizon: Index;
   readonly shortKeyFloor: LogPlace;
   readonly horizonHold: HorizonHold | null;
@@ -148,6 +152,7 @@ export class Configuration implements ConfigurationFields, Extent, CompactionSta
     this.tableFrom = fields.tableFrom ?? 0;
     this.startLamport = fields.startLamport ?? 0;
     this.archive = fields.archive ?? null;
+    this.firstOffset = fields.firstOffset ?? 0;
     this.horizon = fields.horizon ?? beforeCompaction.horizon;
     this.shortKeyFloor = fields.shortKeyFloor ?? beforeCompaction.shortKeyFloor;
     this.horizonHold = fields.horizonHold ?? null;
@@ -223,6 +228,7 @@ export function encodeConfiguration(configuration: Configuration): Buffer {
       .u8((isNow ? 1 : 0) | (isBefore ? 2 : 0))
       .text(address);
   for (const { id, disk } of removed) out.u16(id).text(disk).u8(0).text('');
+  if (format >= firstOffsetVersion) out.varint(configuration.firstOffset);
   if (configuration.hasExtent) for (const value of numbersOf(configuration)) out.f64(value);
   if (configuration.hasTableOrArchive) out.f64(configuration.tableFrom).f64(configuration.startLamport);
   if (configuration.tableFrom > 0) writeCompactionState(out, configuration);
@@ -245,6 +251,7 @@ export function readConfiguration(reader: ByteReader): Configuration {
     else if (sets === 0 || removed.length > 0) reader.fail();
     else voters.push({ id, disk, address, isNow: (sets & 1) !== 0, isBefore: (sets & 2) !== 0 });
   }
+  const firstOffset = format >= firstOffsetVersion ? reader.varint() : 0;
   const extent = reader.left > 0 ? readExtent(reader) : whole;
   const streams = reader.left > 0 ? { tableFrom: reader.integer(), startLamport: reader.integer() } : null;
   const compaction = streams?.tableFrom && format >= compactionVersion ? readCompactionState(reader) : null;
@@ -255,6 +262,7 @@ export function readConfiguration(reader: ByteReader): Configuration {
     revision,
     voters,
     removed,
+    firstOffset,
     ...extent,
     ...streams,
     ...compaction,

@@ -11,9 +11,9 @@
  */
 
 import { type TrimTarget, withGaps } from '../../../protocol/archive/state.ts';
-import type { Epoch, Index, NodeId } from '../../../protocol/epoch.ts';
+import type { Epoch, Index, Lamport, NodeId } from '../../../protocol/epoch.ts';
 import type { AdminReply } from '../../../protocol/formats/frames.ts';
-import { floorFormat } from '../../../protocol/formats/logFormats.ts';
+import { floorFormat, formatOfFirstOffset } from '../../../protocol/formats/logFormats.ts';
 import {
   type Candidate,
   initialFormat,
@@ -60,6 +60,7 @@ export interface Leadership {
 export class Changes {
   readonly #core: Core;
   readonly #leadership: Leadership;
+  readonly #writer: Decider['writer'];
   readonly trimmer: Trimmer;
   readonly retention: Retention;
   readonly checkpointer: Checkpointer;
@@ -79,6 +80,7 @@ export class Changes {
     this.#horizon = new Horizon(core, this.trimmer, this.archiving);
     this.checkpointer = new Checkpointer(core, writer, this.#horizon);
     this.#leadership = leadership;
+    this.#writer = writer;
   }
 
   /** Queues a request. A retry has the same nonce, and is ignored while the original is unanswered. */
@@ -130,8 +132,7 @@ export class Changes {
     for (const ask of this.#asks) {
       const verdict = this.#judge(ask.order);
       if (verdict.kind === 'append') return this.#entry(verdict.configuration);
-      if (verdict.kind === 'skip' && log.commitLamport < verdict.lamport)
-        return this.#dated({ type: 'config', content: () => newest, floor: verdict.lamport });
+      if (verdict.kind === 'skip' && log.commitLamport < verdict.lamport) return this.#skipTo(verdict.lamport);
       if (verdict.kind === 'trim' && (this.archiving.allows({ id: verdict.firstId }) || this.#mayWait(ask)))
         return this.#trim({ id: verdict.firstId });
       this.#asks = this.#asks.slice(1);
@@ -145,6 +146,13 @@ export class Changes {
       return this.#dated(due);
     }
     return this.#trim(due);
+  }
+
+  #skipTo(floor: Lamport): InternalEntry | null {
+    const { newest } = this.#core.log.configurations;
+    const isFirst = newest.format >= formatOfFirstOffset && this.#writer.table.size === 0;
+    const configuration = isFirst ? new Configuration({ ...newest, firstOffset: floor }) : newest;
+    return this.#dated({ type: 'config', content: () => configuration, floor });
   }
 
   /** Returns null while too few voters are connected. */
