@@ -217,7 +217,7 @@ export const listMessages = call({
     'A list of any size is streamed as fast as the client reads it, and ends with the last message that was committed when the ' +
     'request began. With `Accept: text/event-stream` the response is a live tail: existing messages first, then new ones, with ' +
     "each message's id as the event id. A client that was reading a different log gets a `replaced` event, then this log from " +
-    'the start. A tail ends at a gap in the ids, and resuming from there returns `MESSAGE_GONE`. ' +
+    'the start. A tail ends where messages were trimmed or lost in a rescue, and resuming from there returns `MESSAGE_GONE`. ' +
     "A client that sends `Cache-Control: no-cache`, as a browser's `EventSource` does, gets a `gone` event instead, followed by " +
     'the messages after the gap. For such a client, a temporary error is a tail that ends immediately, so that it reconnects.',
   query: {

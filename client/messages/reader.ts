@@ -41,12 +41,17 @@ function lastIdOf({ headers }: Response): number {
   return Number(lastId);
 }
 
+/** The ids that a restore skips are at least this many, so a line that was lost on the way never passes for them. */
+const minIdGap = 1_000_000;
+
 export class Reader<T> {
   readonly #source: Source<T>;
   readonly #options: ReadOptions;
   readonly #follows: boolean;
   /** The id of the last message received. Before the first one, it is the id to start after, if that is known. */
   #at: number | undefined;
+  /** The id after which the current response begins. */
+  #askedAfter: number | undefined;
   #last: number | undefined;
   #left: number;
   /** The id at which `read()` ends, by the headers of its first list. */
@@ -156,7 +161,9 @@ export class Reader<T> {
       if (typeof found === 'number' || this.#isComplete) continue;
       this.#at ??= found.id - 1;
       if (found.id <= this.#at) continue;
-      if (found.id > this.#at + 1) {
+      // A node refuses a read that begins at a gap, unless the reader may cross it.
+      const mayCross = this.#at === this.#askedAfter && found.id > this.#at + minIdGap;
+      if (found.id > this.#at + 1 && !mayCross) {
         this.#whyLeave = new Error(`message ${this.#at + 1} is missing before ${found.id}`);
         break;
       }
@@ -184,6 +191,7 @@ export class Reader<T> {
 
   async #open(deadline: Deadline, tries: Attempts, isTail = this.#follows): Promise<Lines> {
     const place = this.#place;
+    this.#askedAfter = this.#at;
     // Nodes refuse a tail that has both `last` and `limit`.
     const isLimited = this.#left < Infinity && !(isTail && place.startsWith('&last'));
     const query = `${place}${isLimited ? `&limit=${this.#left}` : ''}`;

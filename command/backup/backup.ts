@@ -29,10 +29,11 @@ import { streamsPathOf, wordsOfTotals } from './streamsFile.ts';
 
 export const backup = clientCommand({
   word: 'backup',
-  summary: 'save all messages to a file, or add the new ones to an earlier backup',
+  summary: 'save all data to a backup, or bring one up to date',
   usage: 'FILE [--stale]',
-  help: `The first run saves all messages, and later runs add the new ones. Named streams and consumer groups are saved to
-FILE.streams, which every run writes anew. restore reads both files.
+  help: `A backup consists of FILE, FILE.streams and FILE.bookmark, so copy all three. Every run overwrites FILE.streams, which has
+the streams, jobs and workflows: what the log has lost since the last run is then gone from the backup too. To keep an
+earlier state, choose a new FILE. Only the plain messages in FILE accumulate.
 
   --stale               work without a majority by reading the most up-to-date node; the newest messages may be missing
   --json                print JSON: {"count":1000,"new":10,"bytes":130000}`,
@@ -122,6 +123,8 @@ async function copyMessages(file: BackupFile, job: BackupJob): Promise<number> {
     if (oldest !== undefined && oldest.id < file.firstId)
       throw file.refusal(`it starts at message ${file.firstId}, and the log has earlier ones`);
   }
+  // The read starts with the file's last message, which shows whether this is the same log.
+  let knownUpTo = Math.max(0, file.lastId - 1);
   const checkMissing = async (from: number, to: number): Promise<void> => {
     if (file.count === 0) return;
     const isTrimmed = await wereTrimmed(log, from, to, options);
@@ -134,10 +137,9 @@ async function copyMessages(file: BackupFile, job: BackupJob): Promise<number> {
       warn(`Retention has removed the oldest messages meanwhile, so the backup starts at id ${to}.\n`);
     }
     if (!file.isConfirmed) await confirmByBookmark(file, log, options);
-    if (!isTrimmed) warn(wordsOfMissing(from, to));
+    // A gap that has not stopped the read may be that of a restore, which is no news.
+    if (!isTrimmed && knownUpTo >= from) warn(wordsOfMissing(from, to));
   };
-  // The read starts with the file's last message, which shows whether this is the same log.
-  let knownUpTo = Math.max(0, file.lastId - 1);
   const missed = (from: number, to: number): Promise<void> => {
     knownUpTo = to - 1;
     return checkMissing(from, to);

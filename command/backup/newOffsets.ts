@@ -26,7 +26,7 @@ export async function skipOldOffsets(header: Header, calls: StreamCalls, { warn 
   } catch (error) {
     if (!hasCode(error, 'RIGHT_MISSING')) throw error;
     warn(
-      'Warning: this cluster will reuse the offsets and lease numbers of the old one, because skipping them needs ' +
+      'Warning: this cluster will reuse the offsets, lease numbers and task keys of the old one, because skipping them needs ' +
         'the right to write all streams. If other systems remember them as idempotency keys or fencing tokens, reset those.\n',
     );
   }

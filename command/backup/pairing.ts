@@ -24,9 +24,7 @@ export async function checkPairing(file: NamedFile, lastId: number, job: Restore
   if (!existsSync(path)) {
     if (checksums?.streams) throw refusal(`${path} is missing, which has this backup's streams, queues and workflows`);
     if (!checksums)
-      job.warn(
-        `There is no ${path}, so no streams, queues or workflows are restored. If the backup has that file, put it there and run restore again.\n`,
-      );
+      throw refusal(`there is no ${path}, and no bookmark that says that the log had no streams, queues or workflows`);
     return;
   }
   const header = await headerOf(path, job);

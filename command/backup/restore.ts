@@ -8,7 +8,6 @@
 import { createHash, type Hash } from 'node:crypto';
 import { LogError, type Message } from '../../client/node.ts';
 import { leapFrom } from '../../protocol/membership/rescue.ts';
-import { called } from '../shared/called.ts';
 import { type CommandContext, clientCommand, resumeHint, withResumeHint, wordsOf } from '../shared/clientCommand.ts';
 import { changeCluster, clusterNow, refuseOldNodes } from '../shared/clusterCalls.ts';
 import { counted } from '../shared/counted.ts';
@@ -30,26 +29,22 @@ export const restore = clientCommand({
   usage: 'FILE [--partial]',
   help: `The cluster must be new and empty. Ids, order and contents are kept, but times are not. At the end, every message is read
 back and compared. If a restore is interrupted, run it again.
-Named streams, groups and queues are restored from FILE.streams, if it exists, and so never from standard input. Messages of
-streams get new, higher offsets. The groups are paused until all is restored, and then continue where they were.
+Named streams, groups and queues are restored from FILE.streams, and so never from standard input. New ids and offsets
+are far above the old ones. The groups are paused until all is restored, and then continue where they were.
 
-  --partial             restore even if a file is missing, was changed, or belongs to another backup
+  --partial             restore from standard input, or if a file is missing, was changed, or belongs to another backup
   --json                print JSON: {"count":1000}`,
   flags: ['partial'],
   values: [],
   files: [1, 1],
   plan: (given) => async (context) => {
     const [path = '-'] = given.files;
-    const { isJson, out, warn } = context;
+    const { isJson, out } = context;
     const job = { ...context, path };
     await refuseOldNodes(context.target);
     const plan = await planStreams(job);
     const count = await restoreLog(job, given.has('partial'));
     const streams = plan && (await restoreStreams(plan, job));
-    if (isPipe(path))
-      warn(
-        `No named streams were restored from ${nameOf(path)}. If the backup has FILE.streams, run: ${called} restore FILE\n`,
-      );
     const plainLine = count === 0 && streams?.streams ? '' : `${counted(count, 'message')} restored\n`;
     const words = `${plainLine}${streams ? `${wordsOfTotals(streams)} restored\n` : ''}`;
     await out.say(isJson ? `${JSON.stringify({ count, streams })}\n` : words);
@@ -85,12 +80,9 @@ export async function restoreLog(job: RestoreJob, isPartial = false): Promise<nu
     const { lastId, trailer } = parser;
     if (there > lastId)
       throw new ExitError('failed', `the cluster has message ${there}, but the backup ends at ${lastId}`);
-    if (trailer && trailer.nextId > nextId) await skipTo(trailer.nextId, job);
+    for (const id of idsToSkipTo(parser)) if (id > nextId) await skipTo(id, job);
     await verify(parser, digest, job);
-    const endId = trailer?.nextId ?? lastId + 1;
     if (trailer?.isStale) warn(`This backup was made with --stale: messages after id ${lastId} may be missing.\n`);
-    // This holds for every backup, so it is advice for a person, and no news for a script.
-    else if (endId > firstFreeId && job.io.stdin.isTTY) warn(wordsOfReusedIds(endId));
     return count;
   } catch (error) {
     if (signal.aborted || !(error instanceof LogError)) throw withResumeHint(error, signal);
@@ -101,13 +93,24 @@ export async function restoreLog(job: RestoreJob, isPartial = false): Promise<nu
   }
 }
 
-const wordsOfReusedIds = (nextId: number): string =>
-  `The next message gets id ${nextId}, which the old cluster may have used after the backup. ` +
-  `To avoid reusing ids, send PATCH /cluster with {"next_id":${leapFrom(nextId)}} before clients write.\n`;
+/**
+ * The old cluster went on after the backup, so the new one leaps over the ids that it may have used. It first skips to where the backup's
+ * log stood, because a reader at that place has missed nothing. The trailer of a stale backup has leapt already.
+ */
+function idsToSkipTo({ lastId, trailer }: BackupParser): readonly number[] {
+  if (trailer) return trailer.isStale ? [trailer.nextId] : [trailer.nextId, leapFrom(trailer.nextId)];
+  return lastId === 0 ? [] : [leapFrom(lastId + 1)];
+}
 
 /** Parses the whole file before anything is written, unless it can be read only once. Returns the number of messages. */
 async function checkFile(job: RestoreJob, isPartial: boolean): Promise<number | undefined> {
-  if (isPipe(job.path)) return undefined;
+  if (isPipe(job.path)) {
+    if (isPartial) return undefined;
+    throw new ExitError(
+      'failed',
+      `Nothing was restored: ${nameOf(job.path)} has no streams, queues or workflows. Name the backup's file, or add --partial to restore only plain messages.`,
+    );
+  }
   let count = 0;
   const parser = new BackupParser(nameOf(job.path));
   for await (const { texts } of piecesIn(parser, job)) count += texts.length;
@@ -165,7 +168,9 @@ async function checkNothingElse(existing: Messages, lastId: number): Promise<voi
 async function skipTo(nextId: number, context: Pick<CommandContext, 'target' | 'signal'>): Promise<void> {
   const { url, view } = await clusterNow(context);
   const result = await changeCluster({ url, revision: view.revision, change: { next_id: nextId } }, context);
-  if (result.kind === 'refused') throw new ExitError('failed', result.words);
+  if (result.kind === 'done') return;
+  const remedy = '\nSkipping the ids of the old cluster needs the right admin. Run restore again with such a token.';
+  throw new ExitError('failed', `${result.words}${/^(RIGHT_MISSING|TOKEN_)/.test(result.code) ? remedy : ''}`);
 }
 
 async function write({ firstId, texts }: Piece, { log, signal }: RestoreJob): Promise<void> {
@@ -177,14 +182,15 @@ async function write({ firstId, texts }: Piece, { log, signal }: RestoreJob): Pr
 const addTo = (digest: Hash, id: number, text: string): Hash => digest.update(`${id} ${text.length} ${text}`);
 
 /** Reads the log back. It compares digests because standard input cannot be read a second time. */
-async function verify({ lastId, trailer }: BackupParser, expected: Hash, job: RestoreJob): Promise<void> {
+async function verify(parser: BackupParser, expected: Hash, job: RestoreJob): Promise<void> {
   const { log, signal, progress } = job;
   const digest = createHash('sha256');
   for await (const { id, text } of messagesIn(job)) {
     addTo(digest, id, text);
     progress.tell(() => `verifying message ${id}`);
   }
-  const skipsIds = !trailer || (await idAfter(log, lastId, { linearizable: true, signal })) >= trailer.nextId;
+  const nextId = await idAfter(log, parser.lastId, { linearizable: true, signal });
+  const skipsIds = idsToSkipTo(parser).every((id) => nextId >= id);
   if (!skipsIds || !digest.digest().equals(expected.digest()))
     throw new ExitError(
       'failed',

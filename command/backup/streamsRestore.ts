@@ -42,10 +42,6 @@ export async function restoreStreams(plan: StreamsPlan, job: RestoreJob): Promis
       'Streams have new offsets, so readers must start again. Forks are now ordinary streams.\n' +
         'Not restored: producers, Stream-Seq, the times of messages, and the order between messages of different streams.\n',
     );
-    if (plan.header.saved_groups?.some(({ streams }) => streams.startsWith('tasks/')))
-      warn(
-        'If a workflow went on after the backup, its next tasks get the keys of the lost ones, even if they now do something else.\n',
-      );
     return { ...totals, groups: groups.count || undefined };
   } catch (error) {
     if (signal.aborted || !(error instanceof LogError)) throw withResumeHint(error, signal);

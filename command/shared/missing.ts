@@ -54,7 +54,9 @@ export async function lastIdIn(log: Reader, options: ReadOptions): Promise<numbe
 /** Returns the id that follows `id` in the log, whether or not a message has it yet. */
 export async function idAfter(log: Reader, id: number, options: ReadOptions): Promise<number> {
   try {
-    for await (const _ of log.read({ ...options, after: id, limit: 1 }));
+    for await (const message of log.read({ ...options, after: id, limit: 1 })) return message.id;
+    // Only a reader inside the gap of a restore is told of it.
+    for await (const _ of log.read({ ...options, after: id + 1, limit: 1 }));
     return id + 1;
   } catch (error) {
     return idAfterGone(error);

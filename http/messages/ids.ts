@@ -1,24 +1,28 @@
 /**
  * Id arithmetic for readers. Ids are consecutive, except for gaps where messages were trimmed or lost (PROTOCOL R42).
  *
- * A reader that resumes at a gap is never moved across it silently: it gets MESSAGE_GONE with the id to continue at. A list that
- * starts before a gap shows the gap by its ids.
+ * A reader that resumes at a gap gets MESSAGE_GONE with the id to continue at. A list that starts before a gap shows the gap by its
+ * ids. Every restore leaves a gap, so that one stops only the readers inside it, who have read messages that the backup lacked.
  */
 import type { NodeFacade } from '../../actors/facade.ts';
 import { HttpError } from '../../api/errors.ts';
 
 type Node = Pick<NodeFacade, 'idsAfter'>;
 
-/** Returns MESSAGE_GONE if a gap follows this id, and null if the next message exists or may still be written. */
-export function gapAfter(node: Node, afterId: number): HttpError | null {
-  const { first, missing } = node.idsAfter(afterId);
-  if (missing === null) return null;
-  const which = first === afterId + 2 ? `message ${afterId + 1}` : `messages ${afterId + 1} to ${first - 1}`;
+/** Returns MESSAGE_GONE if a reader cannot continue after this id. */
+export const gapAfter = (node: Node, afterId: number): HttpError | null =>
+  node.idsAfter(afterId).missing && gapAt(node, afterId + 1);
+
+/** Returns MESSAGE_GONE if this id lies in a gap, and null if its message exists or may still be written. */
+export function gapAt(node: Node, id: number): HttpError | null {
+  const { first, missing } = node.idsAfter(id - 1);
+  if (first === id) return null;
+  const which = first === id + 1 ? `message ${id}` : `messages ${id} to ${first - 1}`;
   const why =
     missing === 'trimmed'
       ? 'can no longer be read: the log was trimmed'
-      : 'cannot be read: anything acknowledged there was lost with a majority of the nodes';
-  return new HttpError('MESSAGE_GONE', `${which} ${why}`, { first_id: first, last_id: newestUpTo(node, afterId) });
+      : 'cannot be read: anything acknowledged there was lost in a rescue or a restore';
+  return new HttpError('MESSAGE_GONE', `${which} ${why}`, { first_id: first, last_id: newestUpTo(node, id - 1) });
 }
 
 /** Returns the highest message id that is at most `id`, or 0 if there is none. */

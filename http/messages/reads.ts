@@ -13,7 +13,7 @@ import { isEventSource, negotiate } from '../request/accept.ts';
 import { checkForReplacedLog, lamportTimeOf, nextToken } from '../request/lamportTime.ts';
 import { answered, koaRoute, route } from '../routing/route.ts';
 import { encodeMessage, jsonArray, ndjson } from './encode.ts';
-import { gapAfter, newestUpTo } from './ids.ts';
+import { gapAfter, gapAt, newestUpTo } from './ids.ts';
 import { rangeOf, type TailPlace, tailPlaceOf } from './place.ts';
 import { sendList } from './stream.ts';
 import { sendTail, type TailNeeds } from './tail.ts';
@@ -119,7 +119,7 @@ async function find(node: NodeFacade, id: number, waitMs: number): Promise<Found
 
 async function lookUp(node: NodeFacade, { point, waitMs }: Opened, id: number): Promise<Found> {
   // Check for a gap first, because a trimmed message may still be on disk.
-  if (id >= 1) orThrow(gapAfter(node, id - 1));
+  if (id >= 1) orThrow(gapAt(node, id));
   const found = id >= 1 && id <= point.lastId ? await find(node, id, waitMs) : undefined;
   if (!found) throw new HttpError('MESSAGE_NOT_FOUND', `no message ${id}; the newest on this node is ${point.lastId}`);
   return found;

@@ -4,7 +4,7 @@
  * - A slow client misses nothing: the tail continues from its own position whenever the client accepts more.
  * - A client that has read another log gets a `replaced` event and continues at the start of this log. A client that is ahead of
  *   this node may simply have reached a lagging node. Only the leader can tell, so the tail waits for its answer.
- * - A tail ends at a gap in the ids. An `EventSource` that reconnects there gets a `gone` event and continues after the gap.
+ * - A tail ends at a gap in the ids, except that of a restore. An `EventSource` that reconnects there gets a `gone` event and continues after the gap.
  * - If the archive fails, the tail ends and tells an `EventSource` when to reconnect. That resumes at the same message.
  */
 import type { Context } from 'koa';
@@ -68,19 +68,19 @@ export async function sendTail(
     keepsMarks = place.isFromEnd || isEventSource(ctx.req.headers);
     if (keepsMarks) await outlet.write(`${mark()}\n`);
     while (!outlet.closed && at < lastOfAll) {
-      const { last, missing } = node.idsAfter(at);
+      const { first, last, missing } = node.idsAfter(at);
       if (missing) break; // End at a gap. The client learns of it when it reconnects.
       const upToId = Math.min(known, lastOfAll, last);
-      if (at >= upToId) {
+      if (first > upToId) {
         await outlet.sleep();
         continue;
       }
-      const block = await tailBlocks.read({ afterId: at, upToId });
+      const block = await tailBlocks.read({ afterId: first - 1, upToId });
       if (node.idsAfter(at).missing) break;
       if (block instanceof HttpError)
         return isEventSource(ctx.req.headers) ? outlet.end(retryEventOf(block)) : outlet.fail();
       await outlet.writeBlock(block, turnsFor(edge, block));
-      if (at === block.at && !outlet.closed) return reportBroken(edge, { afterId: at, upToId }, outlet);
+      if (block.at < first && !outlet.closed) return reportBroken(edge, { afterId: at, upToId }, outlet);
       at = block.at;
     }
     end();

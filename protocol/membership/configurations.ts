@@ -4,7 +4,7 @@
  *
  * - Each checkpoint adds a `config` entry, and compaction removes none. So of those that a committed one has superseded, only the
  *   dates and the id gaps stay in memory.
- * - Message ids are contiguous, except where the log says otherwise: before its start, and where a rescue skipped some (R42).
+ * - Message ids are contiguous, except where the log says otherwise: before its start, and where a rescue or a restore skipped some (R42).
  */
 
 import type { IdGap } from '../archive/state.ts';
@@ -18,7 +18,7 @@ export interface Ids {
   /** This id may not have been assigned yet. */
   readonly first: number;
   readonly last: number;
-  /** Why the range starts later than requested, or null if it does not. */
+  /** What a reader at the requested id would miss. One at the last id before the gap of a restore misses nothing, and continues after it. */
   readonly missing: 'trimmed' | 'lost' | null;
 }
 
@@ -37,8 +37,11 @@ function idsAmong(id: number, firstId: number, gaps: readonly IdGap[]): Ids {
   for (const gap of gaps) {
     if (gap.nextId <= first) continue;
     if (first < gap.firstId) return { first, last: gap.firstId - 1, missing };
+    // A gap before the first message stands for those that had been trimmed when the backup was made.
+    if (gap.wallTime === 0 && gap.firstId === 1) missing = 'trimmed';
+    else if (gap.wallTime > 0) missing = 'lost';
+    else if (first > gap.firstId) missing ??= 'lost';
     first = gap.nextId;
-    missing = gap.wallTime > 0 ? 'lost' : 'trimmed';
   }
   return { first, last: Number.MAX_SAFE_INTEGER, missing };
 }

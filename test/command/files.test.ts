@@ -81,10 +81,6 @@ slow(Backup)('save a log to a file, extend the file, and load it again', largeSe
     assert.equal(again, { code: 0, out: '{"count":10}\n', err: 'The cluster already has messages up to id 10\n' });
   }, largeSegments)();
 });
-Backup('tell a person at a terminal how to avoid reusing ids', async (user) => {
-  const file = user.file('one.ndjson', '{"id":1,"content":"a"}\n');
-  assert.match((await run(user.urls, ['restore', file], { isTTY: true })).err, /gets id 2, .*"next_id":1000000000/);
-});
 Backup('refuse a backup with a gap, and a cluster that is not new', async (user) => {
   const ran = (text: string): Promise<unknown> => run(user.urls, ['restore', '--partial', user.file('c.ndjson', text)]);
   const file = `${user.folder}/c.ndjson`;

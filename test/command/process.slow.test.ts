@@ -138,7 +138,7 @@ Examples(
     const recordOf = (_: unknown, i: number) => `${JSON.stringify({ id: i + 1, content: `${i}`.repeat(50) })}\n`;
     const input = Array.from({ length: 12_000 }, recordOf).join('');
     for (const restore of [
-      (user: User) => user.succeeds('restore -', input),
+      (user: User) => user.succeeds('restore --partial -', input),
       (user: User) => example(installedRestoreExample(), user.urls, input),
     ])
       await asUser(async (user) => {

@@ -78,8 +78,6 @@ Append.run();
 
 const Restore = suite('docs/restore.mjs');
 
-const noStreams =
-  'No named streams were restored from standard input. If the backup has FILE.streams, run: npx distributed-log restore FILE\n';
 const contents = ['café €5', '\ufeff a\u2028b ', '\0', `\ufeff${'\u0001'.repeat(300_000)}`];
 const backup = contents.map((content, i) => `${JSON.stringify({ id: i + 1, content })}\n`).join('');
 
@@ -88,7 +86,7 @@ Restore('reads the same messages with any line ends, even if the byte order mark
   await each([marked(`${backup}\n\n`.replaceAll('\n', '\r\n')), mac], async (file) =>
     assert.equal(await restore(file.subarray(0, 1), file.subarray(1)), {
       code: 0,
-      said: `${noStreams}4 messages restored\n`,
+      said: '4 messages restored\n',
       log: contents,
     }),
   );

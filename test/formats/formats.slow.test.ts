@@ -303,7 +303,11 @@ interface BackupLine {
 
 /** Messages get new offsets. So an offset that names a place in a stream is replaced by the number of messages up to there. */
 function preservedIn(path: string): unknown[] {
-  const texts = readFileSync(path, 'utf8').trimEnd().split('\n');
+  // A restore skips ids, which the last line of the next backup says.
+  const texts = readFileSync(path, 'utf8')
+    .replace(/^\{"next_id":\d+\}$/m, '')
+    .trimEnd()
+    .split('\n');
   // Up to version 10, a queue has the mark `restoring`. It is no stored data, but an order to the restore of 0.10.0.
   const withoutMark = (name: string, value: unknown): unknown => (name === 'restoring' ? undefined : value);
   const lines: BackupLine[] = texts.map((text) => JSON.parse(text, withoutMark));

@@ -15,7 +15,7 @@ Backup('continues after a trim has removed exactly what the file holds', async (
   await world.append(2);
   await world.node.change({ first_id: 4 });
   assert.equal([await world.backup(), world.warnings], [undefined, '']);
-  assert.equal(await world.restored(), { messages: [...world.given], nextId: 6 });
+  assert.equal(await world.restored(), { messages: [...world.given], nextId: 1_000_000_000 });
 });
 Backup('does not continue such a file with another log, or without its bookmark', async (world) => {
   await world.append(3);
@@ -63,14 +63,14 @@ Backup('keeps the next id of a log that retention has emptied', async (world) =>
   await world.append(3);
   await world.node.expireAll();
   assert.is(await world.backup(), undefined);
-  assert.equal(await world.restored(), { messages: [], nextId: 4 });
+  assert.equal(await world.restored(), { messages: [], nextId: 1_000_000_000 });
 });
 Backup('keeps the gap of a rescue that no message follows yet, and continues after it', async (world) => {
   await world.append(2);
   const kept = [...world.given];
   await world.rescue(() => world.append(2));
   await world.backup();
-  assert.equal(await world.restored(), { messages: kept, nextId: 1_000_000_000 });
+  assert.equal(await world.restored(), { messages: kept, nextId: 2_000_000_000 });
   await world.append(1);
   await world.node.change({ first_id: 1_000_000_000 });
   assert.is(await world.backup(), undefined);
@@ -82,7 +82,20 @@ Backup('drops the trailer of a stale backup once a majority confirms the end', a
   appendFileSync(world.path, '\r\n');
   assert.is((await world.restored()).nextId, 1_000_000_000);
   await world.backup();
-  assert.equal(await world.restored(), { messages: [...world.given], nextId: 3 });
+  assert.not.match(readFileSync(world.path, 'utf8'), 'next_id');
+  assert.equal((await world.restored()).messages, [...world.given]);
+});
+Backup('of a restored log keeps its gap, and is restored above the ids of both earlier logs', async (world) => {
+  await world.append(2);
+  await world.backup();
+  await world.node.restart(new Map());
+  await world.restoreInto(world.node);
+  world.path = world.newPath();
+  assert.is(await world.backup(), undefined);
+  assert.is((await world.restored()).nextId, 2_000_000_000);
+  await world.append(1);
+  assert.equal([await world.backup(), world.warnings], [undefined, '']);
+  assert.equal(await world.restored(), { messages: [...world.given], nextId: 2_000_000_000 });
 });
 Backup('does not extend a file that restore would refuse', async (world) => {
   await world.append(3);
@@ -118,35 +131,51 @@ Restore('writes nothing into a cluster that is not new, however little shows it'
   await node.expireAll();
   await refuses([1, 'ours']);
 });
+Restore('refuses files that are missing, changed or do not belong together', async (world) => {
+  const { node, path } = world;
+  await world.append(2);
+  await node.call('PUT', '/v1/stream/s', '"pay 100"', json);
+  await run([node.url], ['backup', path]);
+  const plain = readFileSync(path, 'utf8');
+  const streams = readFileSync(`${path}.streams`, 'utf8');
+  await asUser(async (other) => {
+    other.file('copy.streams', streams);
+    await other.fails(['restore', other.file('copy', '{"id":1,"content":"other"}')], /does not begin like/);
+    await other.fails(['restore', other.file('copy', plain.replace(/.*\n$/, ''))], /ends with message 1, but/);
+    writeFileSync(path, plain.replace(/.*\n$/, ''));
+    await other.fails(['restore', path], /was damaged or edited/);
+    writeFileSync(path, plain.replaceAll('\n', '\r\n\r\n'));
+    writeFileSync(`${path}.streams`, streams.replace('pay 100', 'pay 900'));
+    await other.fails(['restore', path], /streams was damaged or edited/);
+    writeFileSync(`${path}.streams`, streams.replace('"log_id":"', '$&other'));
+    await other.fails(['restore', path], /is from another log/);
+    rmSync(`${path}.streams`);
+    await other.fails(['restore', path], /streams is missing/);
+    await other.fails(['restore', other.file('alone', plain)], /no bookmark that says.*--partial/);
+    await other.fails(['restore', '-'], /standard input has no streams.*--partial/);
+    assert.equal(await other.node.texts(), []);
+    await other.succeeds(['restore', path, '--partial']);
+  })();
+});
 Restore(
-  'refuses files that are missing, changed or do not belong together, and warns where it cannot tell',
+  'refuses every read that resumes from an offset of the old cluster, and none that starts again',
   async (world) => {
     const { node, path } = world;
-    await world.append(2);
-    await node.call('PUT', '/v1/stream/s', '"pay 100"', json);
+    await node.call('PUT', '/v1/stream/a/s', '"pay 100"', json);
+    const read = (query: string): Promise<Response> => fetch(`${node.url}/v1/stream/${query}`);
+    const offsetAfter = async (query: string) => (await read(query)).headers.get('stream-next-offset');
+    const old = await offsetAfter('a/s');
     await run([node.url], ['backup', path]);
-    const plain = readFileSync(path, 'utf8');
-    const streams = readFileSync(`${path}.streams`, 'utf8');
-    await asUser(async (other) => {
-      other.file('copy.streams', streams);
-      await other.fails(['restore', other.file('copy', '{"id":1,"content":"other"}')], /does not begin like/);
-      await other.fails(['restore', other.file('copy', plain.replace(/.*\n$/, ''))], /ends with message 1, but/);
-      writeFileSync(path, plain.replace(/.*\n$/, ''));
-      await other.fails(['restore', path], /was damaged or edited/);
-      writeFileSync(path, plain.replaceAll('\n', '\r\n\r\n'));
-      writeFileSync(`${path}.streams`, streams.replace('pay 100', 'pay 900'));
-      await other.fails(['restore', path], /streams was damaged or edited/);
-      writeFileSync(`${path}.streams`, streams.replace('"log_id":"', '$&other'));
-      await other.fails(['restore', path], /is from another log/);
-      rmSync(`${path}.streams`);
-      await other.fails(['restore', path], /streams is missing/);
-      assert.equal(await other.node.texts(), []);
-      await other.succeeds(['restore', path, '--partial']);
-      assert.match(
-        (await other.succeeds(['restore', other.file('alone', plain)])).err,
-        'no streams, queues or workflows',
-      );
-    })();
+    await node.restart(new Map());
+    await run([node.url], ['restore', path]);
+    await node.restart(node.files());
+    for (const name of ['a/s', 'a/*']) {
+      for (const live of ['', '&live=long-poll', '&live=sse'])
+        assert.match(await (await read(`${name}?offset=${old}${live}`)).text(), /LOG_REPLACED.*was restored/);
+      assert.match(await (await read(`${name}?offset=-1`)).text(), 'pay 100');
+      for (const first of [name, `${name}?until=2001-01-01T00:00:00Z`])
+        assert.is((await read(`${name}?offset=${await offsetAfter(first)}`)).status, 200, first);
+    }
   },
 );
 Restore.run();

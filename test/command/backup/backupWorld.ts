@@ -92,7 +92,7 @@ export class BackupWorld {
     return this.#run(this.node, interference, (job) => saveLog({ ...job, isStale }));
   }
   restoreInto(node: LocalNode, interference: Interference = {}): Promise<string | undefined> {
-    return this.#run(node, interference, (job) => restoreLog({ ...job, warn: () => {} }));
+    return this.#run(node, interference, (job) => restoreLog({ ...job, warn: () => {} }, true));
   }
 
   #run({ url }: LocalNode, interference: Interference, work: (job: RestoreJob) => Promise<unknown>) {

@@ -75,10 +75,7 @@ Streams(
       writeFileSync(`${copy}.streams`, small.join(''));
       await other.fails(['restore', copy], /stream foreign .* the cluster is not new/);
       await other.call('DELETE', 'foreign');
-      assert.match(
-        (await other.succeeds(['restore', '-'], readFileSync(file, 'utf8'))).err,
-        /No named streams were restored/,
-      );
+      await other.succeeds(['restore', '--partial', '-'], readFileSync(file, 'utf8'));
       await other.call('PUT', 'a/long', json, '[0,1,2]'); // This is what an interrupted run leaves.
       for (let i = 0; i < 2; i++) {
         const { out, err } = await other.succeeds(['restore', file]);

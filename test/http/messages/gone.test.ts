@@ -16,11 +16,17 @@ const list = async ({ url }: HttpWorld, query = '', accept = ndjson): Promise<re
   const { code, first_id } = JSON.parse(text);
   return [answer.status, `${code} ${first_id}`];
 };
-/** Writes the ids 1 to 3, a gap, and then 2000001 and 2000002. */
-const lose = async ({ node }: HttpWorld): Promise<void> => {
+/** Writes the ids 1 to 3, the gap of a restore, and then 2000001 and 2000002. */
+const skip = async ({ node }: HttpWorld): Promise<void> => {
   node.fill(['1', '2', '3']);
   await node.change({ next_id: 2000001 });
   node.fill(['2000001', '2000002']);
+};
+/** The same with the gap of a rescue. */
+const lose = async (world: HttpWorld): Promise<void> => {
+  await skip(world);
+  const { idsAfter } = world.node;
+  world.node.idsAfter = (id) => ({ ...idsAfter(id), missing: idsAfter(id).first > id + 1 ? 'lost' : null });
 };
 
 Gone(
@@ -37,8 +43,6 @@ Gone(
     for (const path of ['/4', '/2000000', '/1/relation/4'])
       assert.equal(await list(world, path), [410, 'MESSAGE_GONE 2000001']);
     assert.equal(await list(world, '/2000003'), [404, 'MESSAGE_NOT_FOUND undefined']);
-    const { idsAfter } = world.node;
-    world.node.idsAfter = (id) => ({ ...idsAfter(id), missing: idsAfter(id).missing && 'lost' }); // As after a rescue.
     const gone = (await (await fetch(`${world.url}/messages/4`)).json()) as Readonly<Record<string, unknown>>;
     const { detail, last_id } = gone;
     assert.is(last_id, 3);
@@ -50,7 +54,7 @@ Gone('do not hide earlier messages, even if nothing has been written since', asy
   world.node.fill(['1', '2', '3']);
   await world.node.change({ next_id: 2000001 });
   assert.equal([await list(world), await list(world, '?last=2')], [[200, '1,2,3'], [200, '2,3']]); // biome-ignore format: one line
-  assert.equal([await list(world, '?after=3'), await list(world, '?after=2000000')], [[410, 'MESSAGE_GONE 2000001'], [200, '']]); // biome-ignore format: one line
+  assert.equal([await list(world, '?after=4'), await list(world, '?after=2000000')], [[410, 'MESSAGE_GONE 2000001'], [200, '']]); // biome-ignore format: one line
   assert.equal(await list(world, '?last=0'), [200, '']);
 });
 
@@ -118,6 +122,28 @@ Gone('stop a reader of the client library with an error that says where to conti
     assert.equal([seen, error?.code, error?.firstId], [[1, 2, 3], 'MESSAGE_GONE', 2000001]);
   }
   for await (const { id } of log.follow({ after: 2000000, limit: 1 })) assert.is(id, 2000001);
+  await log.close();
+});
+
+Gone('after a restore stop only the readers that have read one of them', async (world) => {
+  const { node } = world;
+  const log = connect(world.url);
+  const idsIn = (messages: AsyncIterable<{ readonly id: number }>) => Array.fromAsync(messages, ({ id }) => id);
+  node.fill(['1', '2', '3']);
+  await node.change({ next_id: 2000001 });
+  assert.equal(await list(world, '?after=3'), [200, '']);
+  const following = idsIn(log.follow({ after: 1, limit: 4 }));
+  const tail = new RawClient(world.port).say(
+    'GET /messages HTTP/1.1\r\nHost: localhost\r\nAccept: text/event-stream\r\n\r\n',
+  );
+  await tail.hears(/id: 3\n/);
+  node.fill(['2000001', '2000002']);
+  assert.is(idsOf(await tail.hears(/id: 2000002\n/)), '1,2,3,2000001,2000002');
+  tail.hangUp();
+  assert.equal(await following, [2, 3, 2000001, 2000002]);
+  assert.equal(await idsIn(log.read()), [1, 2, 3, 2000001, 2000002]);
+  assert.equal(await list(world, '?after=3'), [200, '2000001,2000002']);
+  for (const path of ['?after=4', '/4']) assert.equal(await list(world, path), [410, 'MESSAGE_GONE 2000001']);
   await log.close();
 });
 
