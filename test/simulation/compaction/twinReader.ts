@@ -59,10 +59,11 @@ async function readToEnd(reader: Reader): Promise<Shown[] | HttpError> {
   return shown;
 }
 
-/** A copy leaves nothing of a finished letter, and a read that hides one leaves the name of its stream (R74). */
-function isStubOf(letter: Buffer, shown: Buffer): boolean {
-  if (shown.equals(erasedLetter)) return true;
-  return shown.toString().startsWith('{"erased":true,') && objectIn(shown).stream === objectIn(letter).stream;
+/** A copy leaves nothing of a finished letter. A read may hide one even before that, and then leaves the name of its stream (R74). */
+function isStubOf({ stream, offset, value }: TwinMessage, shown: Buffer, commit: Index): boolean {
+  if (shown.equals(erasedLetter)) return stream.mayBeErased(offset, commit);
+  const isFinished = (stream.finishedLetters.get(offset) ?? Infinity) <= commit;
+  return isFinished && objectIn(shown).erased === true && objectIn(shown).stream === objectIn(value).stream;
 }
 
 function differenceOf(
@@ -75,7 +76,7 @@ function differenceOf(
   for (const [i, { offset, value, time }] of shown.entries()) {
     const original = allowed.get(offset);
     if (!original) return `returns a message at ${offset}, where the twin has none`;
-    const isErased = isStubOf(original.value, value) && original.stream.mayBeErased(offset, lastCommit);
+    const isErased = isStubOf(original, value, lastCommit);
     if (!(isErased || value.equals(original.value)) || original.time !== time)
       return `returns another message at ${offset}`;
     if (offset <= (shown[i - 1]?.offset ?? 0)) return `returns the message ${offset} out of order`;
