@@ -30,6 +30,9 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- if not .Values.existingSecret }}
 {{- fail "existingSecret is not set. Create a Secret with the keys cluster-secret and api-token, and set existingSecret to its name (docs/kubernetes.md)." }}
 {{- end }}
+{{- if eq (toString (get (.Values.env | default dict) "API_TOKEN_FOR")) "nothing" }}
+{{- fail "env.API_TOKEN_FOR=nothing is for nodes without a token, and the chart always gives them one. Remove it, or set it to writes to open only reads." }}
+{{- end }}
 {{- with .Values.archive }}
 {{- if and (not .url) (or .existingSecret .endpoint .region) }}
 {{- fail "archive.url is not set, so the other archive values would have no effect. Set it to s3://BUCKET/PREFIX or gs://BUCKET/PREFIX." }}

@@ -227,6 +227,15 @@ run("passes on the user's settings", () => {
   );
 });
 
+run('exposes nothing outside the Kubernetes cluster, and never runs without a token', () => {
+  const manifests = render();
+  const exposed = Object.values(manifests).filter(({ kind, spec }) => kind === 'Ingress' || spec?.type !== undefined);
+  assert.equal(exposed, []);
+  assert.match(refusal({ service: { type: 'LoadBalancer' } }), 'service');
+  assert.match(refusal({ env: { API_TOKEN_FOR: 'nothing' } }), 'the chart always gives them one');
+  assert.is(configOf(render({ env: { API_TOKEN_FOR: null } }), 1).tokenFor, 'all');
+});
+
 run('can leave the user ids to OpenShift, and keep pods without a leader in the Service', () => {
   const { securityContext, containers } = podOf(render({ openShift: true, readyWithoutLeader: true })).spec;
   assert.equal(Object.keys(securityContext), ['runAsNonRoot', 'fsGroupChangePolicy', 'seccompProfile']);
