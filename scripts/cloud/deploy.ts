@@ -1,15 +1,15 @@
 /** The `deploy` command: runs the checks, creates the resources, and waits until the load balancer finds all nodes healthy. */
+import { applyTokens, requireRestrictions, requireStoredToken } from './access.ts';
 import { balancerHealth, deployedZones, isArchived, machinesOf, publicAddress } from './discover.ts';
 import { imageByDigest, imageForDryRun, imageLines, needsBuilder } from './image.ts';
-import { archiveUrlOf, names } from './layout.ts';
+import { archiveUrlOf } from './layout.ts';
 import type { Options } from './options.ts';
 import { outputLines } from './outputs.ts';
 import { type Plan, planOf } from './plan.ts';
-import { gcloudOf } from './planProject.ts';
+import { httpsRemovals } from './planFront.ts';
 import { preflight } from './preflight.ts';
 import { dryRunLines, Runner } from './run.ts';
 import { namedTokensIn, secretsOf, tokenIn } from './secrets.ts';
-import { shellLine } from './step.ts';
 import { Stop, type World } from './world.ts';
 
 const healthPollMs = 10_000;
@@ -23,24 +23,29 @@ export function writeFiles(world: World, plan: Plan): void {
 }
 
 export async function deploy(world: World, asked: Options): Promise<number> {
-  const { access, registry } = asked;
+  const { project, access, registry } = asked;
   if (access.tokenFile !== null) tokenIn(world, access.tokenFile);
   const tokens = access.tokensFile === null ? null : namedTokensIn(world, access.tokensFile);
+  const unwanted = access.lifted.includes('domain') ? httpsRemovals(project) : [];
   if (asked.dryRun) return dryRun(world, asked);
   await preflight(world, asked);
   await needsBuilder(world, asked);
   const options = { ...asked, zones: await zonesFor(world, asked), archive: await archiveFor(world, asked) };
+  const before = await machinesOf(world, project);
+  await requireRestrictions(world, options, before);
+  await requireStoredToken(world, options);
   const runner = new Runner(world, secretsOf(world, options));
 
   await runner.make(planOf(options, '').ground);
   const image = await imageByDigest(world, options);
   world.say(`  image    ${image}`);
-  if (access.tokenFile !== null) await sayIfKept(world, options);
   const plan = planOf(options, image, tokens);
   writeFiles(world, plan);
-  const notes = await runner.make(plan.steps);
+  const notes = await runner.make(plan.steps.filter(({ opens }) => !opens));
+  if (unwanted.length > 0) await runner.remove(unwanted);
+  const hasRestarted = await applyTokens(world, { ...options, image }, before, tokens);
+  if (access.lifted.includes('allow-cidr')) await runner.make(plan.steps.filter(({ opens }) => opens));
 
-  const { project } = options;
   const alive = !options.wait || (await waitForHealth(world, project, plan.places.length));
   const machines = await machinesOf(world, project);
   const address = await publicAddress(world, project);
@@ -48,7 +53,7 @@ export async function deploy(world: World, asked: Options): Promise<number> {
   for (const line of outputLines({ ...options, ...access, address, machines })) world.say(line);
   if (access.cidrs.length === 0 && !access.token)
     world.say('\nOPEN: anyone who finds this address can read and write.');
-  for (const note of notes) world.say(`\nchanged settings: ${note}`);
+  if (!hasRestarted) for (const note of notes) world.say(`\nchanged settings: ${note}`);
   if (asked.archive === false)
     world.say(
       '\nIf the log had an archive, run `distributed-log archive off` after the update. Until then, nothing is trimmed.',
@@ -62,7 +67,7 @@ export async function deploy(world: World, asked: Options): Promise<number> {
     writeFiles(at, planned);
     const build = what.image === null ? ['# image, built and pushed', ...imageLines(registry)] : [];
     const lines = [...dryRunLines(planned.ground, 'make'), ...build, ...dryRunLines(planned.steps, 'make')];
-    for (const line of lines) at.say(line);
+    for (const line of [...lines, ...dryRunLines(unwanted, 'remove')]) at.say(line);
     at.say(
       `# nothing was run. Each of these ${planned.ground.length + planned.steps.length} resources is checked first, and created only if it is missing;`,
     );
@@ -93,15 +98,6 @@ async function archiveFor(world: World, { project, archive, set }: Options): Pro
     throw new Stop(`this log is archived in ${url}. Omit --set ARCHIVE_URL, or add --no-archive to leave that bucket.`);
   world.say(`  note     the log is still archived in ${url}; --no-archive stops that`);
   return true;
-}
-
-async function sayIfKept(world: World, { project, access }: Options): Promise<void> {
-  const { ask, run } = gcloudOf(project);
-  if ((await world.run(ask('secrets', 'describe', names.apiToken))).code !== 0) return;
-  const add = shellLine(run('secrets', 'versions', 'add', names.apiToken, `--data-file=${access.tokenFile}`));
-  world.say(
-    `  note     the project already has a token and keeps it. To replace it: ${add}; then npm run cloud -- update`,
-  );
 }
 
 async function waitForHealth(world: World, project: string, wanted: number): Promise<boolean> {

@@ -3,7 +3,7 @@
  *
  * If a disk is lost, its node's instance group still exists. An empty group runs nothing and costs nothing.
  */
-import { failureText, isDisabled } from './advice.ts';
+import { failureText, isDisabled, isMissing } from './advice.ts';
 import { names, type Place, placesOf } from './layout.ts';
 import { bucketAmong, bucketsQuery } from './planArchive.ts';
 import { hasArchiveLabel, type Machines } from './planMachines.ts';
@@ -31,6 +31,14 @@ async function list(world: World, project: string, ...words: readonly string[]):
   const { code, stdout, stderr } = await world.run(argv);
   if (code === 0) return asArray(jsonOf(stdout));
   if (isDisabled(stderr)) return [];
+  throw new Stop(failureText(argv, stderr));
+}
+
+/** The output of a query for one resource, or null if it does not exist. No other failure is taken for its absence. */
+export async function lookUp(world: World, argv: readonly string[]): Promise<string | null> {
+  const { code, stdout, stderr } = await world.run(argv);
+  if (code === 0) return stdout;
+  if (isMissing(stderr) || isDisabled(stderr)) return null;
   throw new Stop(failureText(argv, stderr));
 }
 

@@ -42,6 +42,15 @@ export const rows: readonly OptionRow[] = [
     of: ['deploy'],
     meaning: 'HTTPS for this name, with a certificate that Google renews',
   },
+  {
+    name: '--plain-http',
+    of: ['deploy'],
+    meaning: 'accepts that tokens cross the internet unencrypted, without --domain',
+  },
+  { name: '--no-api-token', of: ['deploy'], meaning: 'no longer requires a token' },
+  { name: '--no-tokens', of: ['deploy'], meaning: 'revokes all additional tokens' },
+  { name: '--no-allow-cidr', of: ['deploy'], meaning: 'removes the address filter' },
+  { name: '--no-domain', of: ['deploy'], meaning: 'removes HTTPS and its certificate' },
   { name: '--regions', value: 'R,R,R', of: made, meaning: 'one node in each (us-central1,europe-west1,asia-east1)' },
   { name: '--zones', value: 'Z,Z,Z', of: made, meaning: `one node in each zone (${zonesByDefault.join(',')})` },
   {

@@ -1,7 +1,8 @@
 /**
  * Parses the arguments and environment of `npm run cloud` into options, or into a list of all errors. Pure.
  *
- * A cluster is never public by accident: `deploy` requires --api-token, --allow-cidr or an explicit --open.
+ * A cluster is never public by accident: `deploy` requires --api-token, --allow-cidr or an explicit --open. A token
+ * requires --domain or an explicit --plain-http.
  */
 import { isIP } from 'node:net';
 import { type Arguments, type Parsed, parse } from '../../command/shared/arguments.ts';
@@ -9,6 +10,10 @@ import { type Environment, faultLines, readConfig } from '../../server/config.ts
 import { nodeEnvironment } from './cloudInit.ts';
 import { placesOf, zoneIn, zonesByDefault } from './layout.ts';
 import { type CommandName, commands, rows } from './optionTable.ts';
+
+/** The options that a later deploy must either repeat, or lift with `--no-NAME`. */
+export const restrictions = ['api-token', 'tokens', 'allow-cidr', 'domain'] as const;
+export type Restriction = (typeof restrictions)[number];
 
 export interface Access {
   /** Whether every request except health checks needs the API token. */
@@ -20,7 +25,11 @@ export interface Access {
   /** The addresses that the load balancer admits. If empty, it admits all. */
   readonly cidrs: readonly string[];
   readonly domain: string | null;
+  readonly lifted: readonly Restriction[];
 }
+
+export const isChosen = ({ token, tokensFile, cidrs, domain }: Access, name: Restriction): boolean =>
+  ({ 'api-token': token, tokens: tokensFile !== null, 'allow-cidr': cidrs.length > 0, domain: domain !== null })[name];
 
 export interface Options {
   readonly command: CommandName;
@@ -118,7 +127,18 @@ function accessFrom(words: Arguments, command: CommandName): Access {
   if (words.has('open') && (token || cidrs.length > 0))
     words.faults.push('--open: cannot be combined with --api-token or --allow-cidr, which restrict access');
   const domain = words.matching('domain', 'a name like log.example.org', domainPattern) ?? null;
-  return { token, tokenFile, tokensFile, cidrs, domain };
+  const isInClear = token && !words.has('domain');
+  if (command === 'deploy' && isInClear && !words.has('plain-http'))
+    words.faults.push(
+      '--api-token: the token would cross the internet unencrypted. Add --domain NAME for HTTPS, or accept that with --plain-http',
+    );
+  if (words.has('plain-http') && !isInClear)
+    words.faults.push('--plain-http: is only for --api-token without --domain');
+  const lifted = restrictions.filter((name) => words.has(`no-${name}`));
+  const access = { token, tokenFile, tokensFile, cidrs, domain, lifted };
+  for (const name of lifted)
+    if (isChosen(access, name)) words.faults.push(`--${name}: cannot be combined with --no-${name}`);
+  return access;
 }
 
 function setFrom(words: Arguments, zones: readonly string[]): Readonly<Record<string, string>> {

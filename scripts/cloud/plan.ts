@@ -75,6 +75,7 @@ const everything = {
   tokensFile: null,
   cidrs: ['0.0.0.0/0'],
   domain: 'log.example.org',
+  lifted: [],
 } as const;
 
 /** The steps to undo, in reverse order of creation. Resources that are kept are left out, as is the archive if it is `false`. */

@@ -106,6 +106,7 @@ function backendSteps({ project, places, cidrs }: Balancer): readonly Step[] {
       title: policy === null ? 'allow any address' : 'allow only listed addresses',
       look: { argv: look, isThere: (found) => (lastOf('securityPolicy')(found) ?? null) === policy },
       make: [run('update', `--security-policy=${policy ?? ''}`)],
+      opens: policy === null,
       goesWith: title,
     },
     ...places.map((place): Step => {

@@ -46,11 +46,12 @@ export function frontSteps({ project, domain, redirect }: Front): readonly Step[
       '--global-ssl-certificates',
       '--global-url-map',
     ]),
-    {
-      ...redirectMap.step(`redirect to https ${names.redirect}`, []),
-      make: [redirectMap.run('import', `--source=${redirect}`)],
-    },
+    rule(names.ruleTls, names.proxyTls, '--target-https-proxy', ports.frontTls),
   ];
+  const toHttps: Step = {
+    ...redirectMap.step(`redirect to https ${names.redirect}`, []),
+    make: [redirectMap.run('import', `--source=${redirect}`)],
+  };
   const httpProxy = globalOf('target-http-proxies', names.proxy);
   const webMap = domain === null ? names.urlMap : names.redirect;
   const toWebMap = [`--url-map=${webMap}`, '--global-url-map'];
@@ -60,14 +61,24 @@ export function frontSteps({ project, domain, redirect }: Front): readonly Step[
       wanted: names.backend,
       of: lastOf('defaultService'),
     }),
-    ...(domain === null ? [] : secure),
+    // Port 80 stops serving first, so that it accepts no token even if HTTPS cannot be set up.
+    ...(domain === null ? [] : [toHttps]),
     httpProxy.step(`HTTP proxy ${names.proxy}`, toWebMap, {
       what: 'URL map',
       wanted: webMap,
       of: lastOf('urlMap'),
       fix: httpProxy.run('update', ...toWebMap),
     }),
-    ...(domain === null ? [] : [rule(names.ruleTls, names.proxyTls, '--target-https-proxy', ports.frontTls)]),
+    ...(domain === null ? [] : secure),
     rule(names.rule, names.proxy, '--target-http-proxy', ports.front),
   ];
+}
+
+/** The steps that only a domain needs, in the order in which `--no-domain` removes them. */
+export function httpsRemovals(project: string): readonly Step[] {
+  const stepsFor = (domain: string | null): readonly Step[] => frontSteps({ project, domain, redirect: '' });
+  const plain = new Set(stepsFor(null).map(({ title }) => title));
+  return stepsFor('the domain')
+    .filter(({ title }) => !plain.has(title))
+    .toReversed();
 }

@@ -50,6 +50,8 @@ export interface Step {
   /** Absent if removing another step's resource also removes this one. `goesWith` names that step. */
   readonly remove?: readonly Command[];
   readonly goesWith?: string;
+  /** Whether the step lets more clients in, so that it must wait until the nodes have their tokens. */
+  readonly opens?: boolean;
   /** What `destroy` keeps: 'data' and 'archive' unless told otherwise, and 'always' for what others may also use. */
   readonly keep?: 'data' | 'archive' | 'always';
 }

@@ -46,6 +46,7 @@ export async function update(world: World, options: Options): Promise<number> {
   await preflight(world, options);
   if (!dryRun) await needsBuilder(world, options);
   const there = await someMachines(world, project);
+  if (!force) requireCurrentSettings(there);
   let machines = [...there, ...(await lostMachines(world, project, there))].sort((a, b) => a.place.id - b.place.id);
   const outdated = options.keepSystem ? new Set<string>() : await outdatedAmong(world, project, there);
   if (dryRun) {
@@ -74,6 +75,16 @@ export async function update(world: World, options: Options): Promise<number> {
   }
   for (const line of [`all ${done.size} nodes run it.`, ...stepLines(seen)]) world.say(line);
   return 0;
+}
+
+/** A node without a token starts only if its settings open it by name, which those of 0.13.0 do not. */
+function requireCurrentSettings(machines: readonly Machine[]): void {
+  const isOld = (text: string): boolean =>
+    text.includes("API_TOKEN_NAME=''") && !text.includes('API_TOKEN_FOR=nothing');
+  if (!machines.some(({ userData }) => isOld(userData ?? ''))) return;
+  throw new Stop(
+    'these VMs have no token and the settings of an older release, so a new image would not start.\nFirst run npm run cloud -- deploy, with all options of this cluster; then run this again.',
+  );
 }
 
 /** Stops the update if another node is unhealthy, because a restart could cost the majority. `except` is the node in turn. */

@@ -19,9 +19,24 @@ Options('require an access choice, and explain all three', () => {
   for (const word of ['choose who may use it:', '--api-token', '--allow-cidr RANGE', '--open'])
     assert.match(said, word);
   assert.is(faultsOf('deploy', '--open'), '');
-  assert.is(faultsOf('deploy', '--api-token', '--allow-cidr', '203.0.113.7,2001:db8::/32'), '');
+  assert.is(faultsOf('deploy', '--api-token', '--plain-http', '--allow-cidr', '203.0.113.7,2001:db8::/32'), '');
   assert.match(faultsOf('deploy', '--open', '--api-token'), '--open: cannot be combined with');
   assert.match(faultsOf('deploy', '--allow-cidr', '203.0.113.0/33'), '--allow-cidr: 203.0.113.0/33');
+});
+Options('send a token over plain HTTP only if that is chosen by name', () => {
+  for (const token of [
+    ['--api-token'],
+    ['--api-token-file', '/token'],
+    ['--api-token', '--allow-cidr', '203.0.113.7'],
+  ]) {
+    assert.match(faultsOf('deploy', ...token), /--domain NAME for HTTPS, or accept that with --plain-http/);
+    assert.is(faultsOf('deploy', ...token, '--plain-http'), '');
+    assert.is(faultsOf('deploy', ...token, '--domain', 'log.example.org'), '');
+    assert.match(faultsOf('deploy', ...token, '--domain', 'log.example.org', '--plain-http'), '--plain-http: is only');
+  }
+});
+Options('refuse a restriction that is both chosen and lifted', () => {
+  assert.match(faultsOf('deploy', '--allow-cidr', '203.0.113.7', '--no-allow-cidr'), 'with --no-allow-cidr');
 });
 Options('default to three regions', () => {
   const { zones, machineType, diskGb, registry, image, port } = optionsOf('deploy', '--open');

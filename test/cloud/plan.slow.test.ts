@@ -125,7 +125,7 @@ const Secrets = suite('secrets of the plan');
 
 Secrets('appear in no command or file: they are passed on stdin', () => {
   const secret = 'hunter2hunter2hunter2';
-  const plan = planOf(optionsOf('deploy', '--api-token-file', '/token'), digest);
+  const plan = planOf(optionsOf('deploy', '--api-token-file', '/token', '--plain-http'), digest);
   const steps = [...plan.ground, ...plan.steps];
   const taking = steps.flatMap(commandsOf).filter(({ stdin }) => stdin !== undefined);
   assert.is(taking.length, 2);
@@ -137,7 +137,7 @@ Secrets('appear in no command or file: they are passed on stdin', () => {
 });
 Secrets('include named tokens only as digests', () => {
   const { line, token } = makeToken('anna', ['read']);
-  const options = optionsOf('deploy', '--api-token', '--tokens', '/tokens');
+  const options = optionsOf('deploy', '--api-token', '--plain-http', '--tokens', '/tokens');
   assert.is(options.access.tokensFile, '/tokens');
   const files = [...planOf(options, digest, line).files.values()].filter((content) => content.includes(line));
   assert.is(files.length, 3);
@@ -147,7 +147,7 @@ Secrets('include named tokens only as digests', () => {
   }
 });
 Secrets('are printed as the command that generates them', () => {
-  const lines = stepsOf('--api-token')
+  const lines = stepsOf('--api-token', '--plain-http')
     .flatMap(({ make }) => make.map(shellLine))
     .filter((line) => line.includes('|'));
   assert.is(lines.length, 2);

@@ -210,7 +210,7 @@ Commands('exits with 2 for invalid options, and runs nothing', async () => {
 });
 Commands('prints the whole plan in a dry run, runs nothing, and writes the files that it names', async () => {
   const world = new FakeCloudWorld(() => failure('nothing may run'));
-  assert.is(await exitOf(world, 'deploy', '--api-token', '--dry-run'), 0);
+  assert.is(await exitOf(world, 'deploy', '--api-token', '--plain-http', '--dry-run'), 0);
   assert.equal(world.ran, []);
   const named = world.said.join('\n').match(/results\/cloud\/[\w./-]+/g) ?? [];
   assert.is(named.length, 3);

@@ -275,6 +275,8 @@ export class FakeGoogle {
   /** Handles calls such as `…/secrets/s:setIamPolicy`. */
   #custom(owner: string, verb: string, body: CloudResource): Answer {
     if (verb === 'getIamPolicy') return ok(this.#policyOf(owner));
+    if (verb === 'access')
+      return ok({ name: owner, payload: this.#need(owner.replace(/\/versions\/\w+$/, '')).payload });
     this.changes.push(`POST ${owner}:${verb}`);
     if (verb === 'setIamPolicy') {
       this.#policies.set(owner, body.policy as CloudResource);
