@@ -2,7 +2,8 @@
 import { useState } from 'preact/hooks';
 import type { GroupSummary } from '../../client/index.ts';
 import { useList } from '../api.ts';
-import { idIn, linkTo } from '../messages/address.ts';
+import { linkTo } from '../messages/address.ts';
+import { idIn } from '../messages/parseAddress.ts';
 import { oneLine } from '../messages/rowWindow.ts';
 import { format } from '../preferences.ts';
 import { Count, Table } from '../table.tsx';

@@ -11,7 +11,7 @@
 
 import type { Outage } from '../../diagnosis/incidents/view.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
-import { decodeAddress } from '../messages/address.ts';
+import { decodeAddress } from '../messages/parseAddress.ts';
 
 export const minuteMs = 60_000;
 /** Nodes keep their history for this long. */

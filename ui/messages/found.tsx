@@ -9,7 +9,7 @@ import { words as consumerWords, Progress as Loading, StreamLink } from '../cons
 import { format, wordsOf } from '../preferences.ts';
 import { Count, Table } from '../table.tsx';
 import { usePolled } from '../usePolled.ts';
-import { soughtIn } from './address.ts';
+import { soughtIn } from './parseAddress.ts';
 import { prefixSource } from './prefixSource.ts';
 import { Search } from './search.ts';
 import { Table as MessageTable } from './table.tsx';

@@ -1,7 +1,7 @@
 /** Searches whole messages, newest first. A search for violations runs oldest first, because they depend on earlier messages. */
 import { signal } from '@preact/signals';
 import { judged } from '../rings.ts';
-import { idIn } from './address.ts';
+import { idIn } from './parseAddress.ts';
 import { type Row, shortened } from './rowWindow.ts';
 import { firstPageSize, nextPageSize, type Source } from './source.ts';
 

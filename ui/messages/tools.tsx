@@ -2,8 +2,8 @@
 import { useEffect, useState } from 'preact/hooks';
 import { place } from '../address.ts';
 import { format, wordsOf } from '../preferences.ts';
-import { idIn, soughtIn } from './address.ts';
 import type { Browser } from './browser.ts';
+import { idIn, soughtIn } from './parseAddress.ts';
 import type { Found, Query, Search } from './search.ts';
 import { messageWords } from './words.ts';
 

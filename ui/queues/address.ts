@@ -1,7 +1,7 @@
 /** The addresses below `#queues/`: `QUEUE`, `QUEUE?state=dead&tenant=acme` and `QUEUE/ID`. Pure. */
 import { type JobState, jobStates } from '../../database/schema/jobNames.ts';
 import { queueLink } from '../consumers/kinds.ts';
-import { decodeAddress } from '../messages/address.ts';
+import { decodeAddress } from '../messages/parseAddress.ts';
 
 export const listLink = (queue: string, state: JobState, tenant = ''): string =>
   `${queueLink(queue)}?${new URLSearchParams({ state, ...(tenant && { tenant }) })}`;

@@ -1,7 +1,7 @@
 /** The Workflows page: all workflows (`#workflows`), one of them (`/NAME`), or one instance (`/NAME/ID`). It does not need the feed. */
 import { workflowNameError } from '../../client/workflows/inspection.ts';
 import { place } from '../address.ts';
-import { decodeAddress } from '../messages/address.ts';
+import { decodeAddress } from '../messages/parseAddress.ts';
 import '../overview/page.tsx'; // Otherwise the bundler cuts the first page into more chunks, which compress worse.
 import { InstancePage } from './instance.tsx';
 import { AllWorkflows, OneWorkflow } from './lists.tsx';
