@@ -30,13 +30,17 @@ export class WriteKey {
   #omitsSince: boolean;
   #isDoubtful = false;
 
-  /** `isOwn` says that the client has just made the key, so nobody else can have used it. */
-  constructor(runtime: Runtime, memory: SessionPosition, name: string, isOwn: boolean, since = memory.lamport) {
+  /**
+   * `isOwn` says that the client has just made the key, so nobody else can have used it. `firstUsedAt` is the Lamport time before an
+   * earlier run has used the key, if that is known. Such a key is not new, however long this session was idle.
+   */
+  constructor(runtime: Runtime, memory: SessionPosition, name: string, isOwn: boolean, firstUsedAt?: number) {
+    const since = firstUsedAt ?? memory.lamport;
     this.name = name;
     this.#runtime = runtime;
     this.#since = since;
     this.#isOwn = isOwn;
-    this.#wasIdle = runtime.now() - memory.wroteAt > keyYoungMs;
+    this.#wasIdle = firstUsedAt === undefined && runtime.now() - memory.wroteAt > keyYoungMs;
     this.#omitsSince = since === 0;
   }
 
