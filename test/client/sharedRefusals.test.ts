@@ -29,9 +29,9 @@ Refusals('is tried about ten times a second, however many calls wait for it', as
     throw new TypeError('fetch failed', { cause: Object.assign(new Error('refused'), { code: 'ECONNREFUSED' }) });
   };
   const log = connectIn(runtime, () => 'test')('http://a.test', { fetch: refuse, timeoutMs: 10_000 });
-  const calls = Array.from({ length: 100 }, () =>
+  const calls = Array.from({ length: 100 }, (_, i) =>
     log
-      .stream('a')
+      .stream(`a/${i}`)
       .append([1])
       .catch(({ outcome }) => outcome),
   );

@@ -270,6 +270,7 @@ const ofTheRun: readonly InvariantNumber[] = [
   'I43',
   'I44',
   'I46',
+  'I47',
 ];
 
 Forged('report nothing for a healthy run', () => {

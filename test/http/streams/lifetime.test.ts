@@ -21,7 +21,7 @@ test('settings change, and "keep" only while no message is gone', async ([node])
     ...['a', 'b', 'c', 'd'].map((name) => ({ stream: `set/${name}`, values: [1], keep: name === 'd' })),
   );
   assert.is((await patch(node, 'set/a', { keep: true, ttl_seconds: 600 })).status, 204);
-  await append(node, { stream: 'set/b', values: [2], keep: true, ttl_seconds: 5 });
+  await append(node, { stream: 'set/b', values: [2], keep: true });
   await patch(node, 'set/d', { keep: false });
   await trimAll(node);
   assert.equal([await get(node, 'stream/set/a'), await get(node, 'stream/set/b')], [[1], [1, 2]]);

@@ -1,5 +1,7 @@
 /** Scripted scenarios of the archive that seeded bugs need (bugs/table.ts). Each returns its violations. */
 import { Scenario } from '../../support/scenario.ts';
+import { checkBucketSize } from './bucketSize.ts';
+import { GarbageStory, retentionSeconds } from './garbageStory.ts';
 import { ArchiveStory, tell } from './story.ts';
 
 /** One node is enough where nothing depends on replication, and it is three times as fast. */
@@ -145,3 +147,12 @@ export const restoredEarlier = (seed: number) =>
     story.expect('R68', 'the first message', story.message(1, 1), 'MESSAGE_GONE');
     story.restoredDisk(1, first, null);
   });
+
+/** Streams are written and deleted again, in an archive with a retention. */
+export const expiredGarbage = (seed: number) => {
+  const story = new GarbageStory({ seed });
+  return story.play(() => {
+    story.expire().churn(40);
+    checkBucketSize(story.cluster, story.timeline, retentionSeconds);
+  });
+};

@@ -217,6 +217,7 @@ export const seededBugs: readonly SeededBug[] = [
   bug(['readsEarlierTooFar', 'R66', 'actors/archive/chunkReader', 'restoredEarlier', 1, /^I34/]),
   bug(['outageIsGone', 'R67', 'actors/archive/history', 'outage', 1, /^I34/]),
   bug(['expiresEarlier', 'R68', 'actors/archive/cleaner', 'restoredEarlier', 1, /^I32/]),
+  bug(['basesNeverWritten', 'R152', 'actors/archive/rebaser', 'expiredGarbage', 1, /^I47/]),
   bug(['leapsFromPoint', 'R69', 'actors/restore/timelines', 'restoredEarlier', 1, /^I35/]),
   // Compaction
   bug(['horizonPassesCheckpoint', 'R131', 'actors/replication/leader/trimming/horizon', 'slowBackup', 1, /^I41/]),
