@@ -18,10 +18,9 @@ COPY . .
 RUN node scripts/build/main.ts dashboard programs \
   && mkdir bin && cp scripts/command.mjs bin/distributed-log && cp scripts/nodeVersion.mjs bin/
 
-# The optional packages are a C++ tracer and the dependencies of the logger's command-line tool.
-# A node also has no use for the packages' TypeScript, source maps, changelogs, and builds for browsers and for development.
+# A node has no use for the packages' TypeScript, source maps, changelogs, and builds for browsers and for development.
 FROM packages AS production
-RUN --mount=type=secret,id=npmrc,target=/root/.npmrc npm ci --omit=dev --omit=optional \
+RUN --mount=type=secret,id=npmrc,target=/root/.npmrc npm ci --omit=dev \
   && find node_modules -type f \( -name '*.ts' -o -name '*.d.*ts' -o -name '*.map' -o -iname history.md -o -iname 'change*.md' \
     -o -name '*.umd.min.js' -o -name '*.esm.js' -o -name '*.development.*' \) -delete \
   && mkdir /empty

@@ -3,7 +3,7 @@
  * each module that it loads, and a node has several hundred. So a bundle halves the time that a restarted node is away.
  *
  * - `dist/scripts/serve.js` is the node's own program. Its dependencies stay outside, so that updating one in an installation
- *   takes effect.
+ *   takes effect. Only bunyan is inside, because it would bring an optional addon, whose install script makes `pnpm add` fail.
  * - `dist/library/serveNode.cjs` is the node of `serve()`, `openLog()` and the test kit. It contains its dependencies, because an
  *   application's build may copy the file without reading it.
  * - `dist/command/` is the command, with a chunk for each part that it loads on demand.
@@ -35,6 +35,8 @@ const withRequire: BuildOptions = {
   banner: { js: "const require = (await import('node:module')).createRequire(import.meta.url);" },
   plugins: [requiredPackages],
 };
+
+const withBunyan: BuildOptions = { alias: { bunyan: './node_modules/bunyan/lib/bunyan.js' } };
 
 const escaped = (character: string): string => `\\u{${character.codePointAt(0)?.toString(16)}}`;
 /** esbuild escapes only code. One typographic quote in a comment makes V8 store the whole source as UTF-16, which loads more slowly. */
@@ -74,7 +76,7 @@ export async function buildPrograms(): Promise<string[]> {
   await writeThreadEntry('server/embedded', 'runEmbeddedThread');
   await writeThreadEntry('testing', 'runKitThread');
   const contained = await Promise.all([
-    bundle('scripts/serve.ts', { ...asModule, ...withRequire, outdir: join(dist, 'scripts') }),
+    bundle('scripts/serve.ts', { ...asModule, ...withRequire, ...withBunyan, outdir: join(dist, 'scripts') }),
     bundle('scripts/health.ts', { ...asModule, outdir: join(dist, 'scripts') }),
     bundle('command/main.ts', { ...asModule, splitting: true, outdir: join(dist, 'command') }),
     bundle('scripts/build/libraryNode.ts', { ...asCommonJs, outfile: join(dist, 'library/serveNode.cjs') }),

@@ -46,6 +46,9 @@ const named = [
   ...new Set(['exports', 'main', 'types', 'typesVersions', 'bin'].flatMap((key) => pathsIn(manifest[key]))),
 ];
 
+/** The bundled packages `debug` and bunyan try to load these, and do without them. */
+const optionalPackages = ['supports-color', 'dtrace-provider', 'mv', 'safe-json-stringify', 'source-map-support'];
+
 async function reachedByCode(): Promise<{ readonly code: readonly string[]; readonly packages: readonly string[] }> {
   const { metafile } = await build({
     entryPoints: [...named.filter((path) => /\.[cm]?js$/.test(path)), ...loadedByPath],
@@ -61,13 +64,11 @@ async function reachedByCode(): Promise<{ readonly code: readonly string[]; read
     logLevel: 'error',
   });
   const imports = Object.values(metafile.inputs).flatMap((input) => input.imports);
-  const packages = imports
-    // The bundled package `debug` tries to load supports-color, and does without it.
-    .filter(({ path, external }) => external && !isBuiltin(path) && path !== 'supports-color')
-    .map(({ path }) => path);
+  const imported = imports.filter(({ external }) => external).map(({ path }) => path);
   // The node's own program makes its `require` itself, so esbuild does not follow those calls.
   const required = textOf('dist/scripts/serve.js').match(/(?<=require\(")[^"]+/g) ?? [];
-  const names = [...packages, ...required].map((path) => path.split('/', path.startsWith('@') ? 2 : 1).join('/'));
+  const packages = [...imported, ...required].filter((path) => !isBuiltin(path) && !optionalPackages.includes(path));
+  const names = packages.map((path) => path.split('/', path.startsWith('@') ? 2 : 1).join('/'));
   return { code: Object.keys(metafile.inputs), packages: [...new Set(names)] };
 }
 
