@@ -1,5 +1,6 @@
 /**
- * The client's entry point for web pages. To stay small, it leaves out workers and listings, which pages rarely need. index.ts has them.
+ * The client's entry point for web pages. To stay small, it leaves out workers, listings, `appendFrom` and the management of queues,
+ * which pages rarely need. index.ts has them.
  *
  * It also accepts a schedule whose `at` is in the past. When a job is refused, the error has the same code, but may speak of
  * streams.
@@ -13,5 +14,5 @@ export { LogError, type Outcome } from './common/errors.ts';
 export type * from './types.ts';
 export { json } from './values/codec.ts';
 
-/** Creates a client for a cluster. Browsers cannot send a token with a WebSocket, so with `auth`, `appendFrom` uses POST. */
+/** Creates a client for a cluster. */
 export const connect: Connect = connectBy({ runtime: pageRuntime, transport: browserTransport });

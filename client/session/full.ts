@@ -5,9 +5,11 @@ import type { Reach } from '../connection/nodes.ts';
 import { serverTransport, type Transport } from '../connection/request.ts';
 import { newUnreached } from '../connection/unreachedNodes.ts';
 import { type WorkerListener, workerListenerKey } from '../copies.ts';
+import { Stream } from '../messages/appendFrom.ts';
 import type { Adder } from '../queues/adding/adder.ts';
 import { flushJobs } from '../queues/adding/submit.ts';
 import { queueExtras } from '../queues/extras.ts';
+import * as managing from '../queues/managing.ts';
 import { listSchedules } from '../queues/schedules.ts';
 import { workOnQueue } from '../queues/working/worker.ts';
 import { bindContext } from '../runtime/asyncContext.ts';
@@ -77,6 +79,8 @@ export function connectIn(
     full: {
       ...listings,
       ...lifetime,
+      Stream,
+      managing,
       group: groupOf,
       workOnQueue,
       appendAll,

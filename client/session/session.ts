@@ -15,13 +15,14 @@ import type { Nodes, Reach } from '../connection/nodes.ts';
 import { SessionPosition } from '../connection/sessionPosition.ts';
 import type { WriteKey } from '../connection/writeKey.ts';
 import { release, sourceKey } from '../copies.ts';
-import { Stream, type StreamParts } from '../messages/appendFrom.ts';
+import type { Stream, StreamParts } from '../messages/appendFrom.ts';
 import { checkedMessage, Received } from '../messages/message.ts';
 import { Reader, type Source } from '../messages/reader.ts';
 import { type Busy, Writer } from '../messages/writer.ts';
 import { type Adder, directAdder } from '../queues/adding/adder.ts';
 import type { flushJobs } from '../queues/adding/submit.ts';
 import type { QueueExtras } from '../queues/extras.ts';
+import type * as managing from '../queues/managing.ts';
 import { queueOf } from '../queues/queue.ts';
 import type { listSchedules } from '../queues/schedules.ts';
 import type { workOnQueue } from '../queues/working/worker.ts';
@@ -77,6 +78,8 @@ export interface Platform extends Reach {
   /** The calls that the entry point for browsers leaves out. */
   readonly full?: typeof listings &
     typeof lifetime & {
+      readonly Stream: typeof Stream;
+      readonly managing: typeof managing;
       readonly consume: typeof consume;
       readonly startWorkers: StartWorkers;
       readonly drain: typeof drainWorkers;
@@ -145,7 +148,7 @@ class ClientSession<T> implements Session<T> {
   async appendFrom(source: Iterable<T> | AsyncIterable<T>, options: StreamOptions): Promise<Tally> {
     checkOptions('appendFrom', options, ['session', 'from', 'progress', ...callOptions]);
     const { busy } = this.#shared;
-    const stream = new Stream(this.#source(), source, options);
+    const stream = new (this.#full().Stream)(this.#source(), source, options);
     busy.add(stream);
     try {
       return await stream.idle;

@@ -37,7 +37,8 @@ const program = `
       told.push([(await log.append(text)).id, text]);
     }
   };
-  const stream = (length) => log.appendFrom(Array.from({ length }, (_, i) => 'frame ' + i), { session: 'page' });
+  const whole = full.connect(new URLSearchParams(location.search).getAll('node'));
+  const stream = (length) => whole.appendFrom(Array.from({ length }, (_, i) => 'frame ' + i), { session: 'page' });
   const useNamedStreams = async () => {
     const room = log.stream('chat/té');
     const tail = await room.append([{ text: 'hello' }], { expected: '-1' });
@@ -55,7 +56,6 @@ const program = `
   const consume = async () => {
     await log.stream('jobs').append([21]);
     let worker;
-    const whole = full.connect(new URLSearchParams(location.search).getAll('node'));
     const pool = whole.consume('doubling', { streams: 'jobs' }, async ({ value }) => {
       const status = await fetch(new URLSearchParams(location.search).getAll('node').at(-1) + '/v1/groups/doubling');
       worker = (await status.json()).behind[0].worker;
