@@ -72,7 +72,8 @@ export function storedErrorOf(thrown: unknown, depth = 0): StoredError {
   const { name, stack } = asRecord(thrown);
   const inner = causeOf(thrown);
   // Many subclasses of Error do not set their name.
-  const className = name === 'Error' && typeof stack === 'string' ? asRecord(thrown).constructor?.name : name;
+  const className =
+    name === 'Error' && typeof stack === 'string' ? Object.getPrototypeOf(thrown)?.constructor?.name : name;
   return {
     name: typeof className === 'string' && className !== '' ? className.slice(0, maxLength) : 'Error',
     message: messageOf(thrown, depth).slice(0, maxStackLength),

@@ -31,7 +31,9 @@ export const isService = (value: unknown): boolean =>
 export function holeOf(value: unknown): Hole {
   if (isCode(value)) return { what: 'a function', check: tokenOf(value), length: plainTextOf(value).length };
   const what =
-    typeof value === 'symbol' ? 'a symbol' : `an instance of ${asRecord(value).constructor?.name || 'a class'}`;
+    typeof value === 'symbol'
+      ? 'a symbol'
+      : `an instance of ${Object.getPrototypeOf(value)?.constructor?.name || 'a class'}`;
   return {
     what: what.replace('an instance of Object', 'an object with methods'),
     check: isService(value) ? 0 : checkOf(value),

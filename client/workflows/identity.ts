@@ -11,13 +11,17 @@ import { type Stored, store, type ValueScope } from './values.ts';
 const operand = /[A-Za-z_$][\w$]*(?:\??\.[\w$]+)*/.source;
 const comparison = new RegExp(`(?<![\\w$.]|typeof )(${operand})\\s*[!=]==?\\s*(${operand})(?![\\w$.([])`, 'g');
 const classTest = new RegExp(`\\binstanceof\\s+(${operand})`, 'g');
+const constructorRead = /\.constructor\b/;
+const constructorUse = /\.constructor\b(?!\??\.name\b)/;
 const literal = /^(null|undefined|void|true|false)$/;
 
 type Path = readonly string[];
 
 interface Tests {
-  /** The names of the classes after `instanceof`. */
+  /** The names of the classes after `instanceof`, and every word of a function that reads a `constructor`. */
   readonly classes: ReadonlySet<string>;
+  /** Whether the machine uses a `constructor` for more than its name. */
+  readonly usesConstructors: boolean;
   /** What the machine compares with something from elsewhere: in its context, and in its guards for each type of event. */
   readonly inContext: readonly Path[];
   readonly inEvents: ReadonlyMap<string, readonly Path[]>;
@@ -29,13 +33,15 @@ export function testsOf(machine: AnyStateMachine): Tests {
   if (known) return known;
   const texts = decidingFunctionsIn(machine).map(String);
   const operands = texts.flatMap((text) => Array.from(text.matchAll(classTest), ([, type = '']) => type));
+  const words = texts.filter((text) => constructorRead.test(text)).flatMap((text) => text.match(/[\w$]+/g) ?? []);
   const inEvents = new Map<string, Path[]>();
   for (const [type, transitions] of statesOf(machine.root).flatMap((node) => [...node.transitions])) {
     const paths = transitions.flatMap(({ guard }) => comparedIn(guardTextOf(machine, guard), 'event'));
     inEvents.set(type, [...(inEvents.get(type) ?? []), ...paths]);
   }
   const found = {
-    classes: new Set(operands.map((type) => type.slice(type.lastIndexOf('.') + 1))),
+    classes: new Set([...operands.map((type) => type.slice(type.lastIndexOf('.') + 1)), ...words]),
+    usesConstructors: texts.some((text) => constructorUse.test(text)),
     inContext: texts.flatMap((text) => comparedIn(text, 'context')),
     inEvents,
   };

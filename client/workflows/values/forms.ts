@@ -25,7 +25,7 @@ export type Tagged =
   | { readonly $: 'Set'; readonly items: readonly Stored[] }
   | { readonly $: 'Map' | 'dictionary'; readonly entries: Pairs }
   | ({ readonly $: 'object'; readonly entries: Pairs } & Partial<Loss>)
-  /** Here `lost` names only methods. */
+  /** Here `lost` names only methods and private members. */
   | {
       readonly $: 'Error';
       readonly entries: Pairs;
@@ -71,7 +71,9 @@ export interface ValueScope {
   /** Whether to store values as if there were neither `classes` nor Temporal. They can still be read. */
   readonly ignoresClasses?: boolean | undefined;
   readonly holes?: HoleStore | undefined;
-  /** The names of the classes that the machine tests for with `instanceof`. */
+  /** The names of the classes that the machine tests for. */
   readonly testedClasses?: ReadonlySet<string>;
+  /** Whether the machine uses a `constructor` for more than its name. */
+  readonly usesConstructors?: boolean;
   readonly loan?: Loan | undefined;
 }

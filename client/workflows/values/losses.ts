@@ -1,4 +1,6 @@
 /** Marks the members that an object has lost, so that using one throws, and so that the object is stored again with the same loss. */
+import { LostClassError } from './lineage.ts';
+import { isPrivate } from './shapes.ts';
 
 export interface Loss {
   /** The name of the original's class, for the error message. */
@@ -8,7 +10,7 @@ export interface Loss {
   readonly withheld?: true;
   /** The fields are HTTP headers, which `get` and `has` look up. */
   readonly lookup?: true;
-  /** The object is an error that has lost only methods. */
+  /** The object is an error that has lost only methods and private members. */
   readonly onlyMethods?: true;
   /** The original's `toJSON()`, which is all that is left of it. */
   readonly json?: string | number;
@@ -30,6 +32,8 @@ export function withLoss<T extends object>(object: T, loss: Loss): T {
       get(): unknown {
         if (loss.lookup && key === 'get') return (name: string) => headerOf(object, name) ?? null;
         if (loss.lookup && key === 'has') return (name: string) => headerOf(object, name) !== undefined;
+        if (recordedErrors.has(object) && isPrivate(key))
+          throw new LostClassError(`a stored error has lost "${key}", which \`instanceof\` may need to tell its class`);
         throw new TypeError(
           loss.withheld
             ? `a workflow does not store "${key}" of a ${loss.class}, which may hold credentials; read it in the task, and pass on what you need`

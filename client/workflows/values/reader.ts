@@ -5,7 +5,7 @@ import { reasonOf } from '../../workers/reasons.ts';
 import { isMismatch, mismatch } from '../mismatch.ts';
 import type { Classes } from '../types.ts';
 import { errorClasses, errorFields, type Pairs, type Stored, type Tagged, type ValueScope } from './forms.ts';
-import { lineages } from './lineage.ts';
+import { setLineage } from './lineage.ts';
 import { define, type Loss, recordedErrors, withLoss } from './losses.ts';
 import { minNotedLength, restoredArrays } from './shapes.ts';
 
@@ -77,7 +77,7 @@ export function restore(root: Stored, scope: ValueScope = {}): unknown {
         const error = withLoss(new type(), { class: 'thrown error', lost: stored.lost ?? [], onlyMethods: true });
         recordedErrors.add(error);
         if (stored.lineage) {
-          lineages.set(error, stored.lineage);
+          setLineage(error, stored.lineage, scope.usesConstructors);
           scope.loan?.need();
         }
         return fill(known(stored, error), stored.entries, errorFields);

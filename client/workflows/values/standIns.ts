@@ -25,8 +25,8 @@ import {
   unreadable,
 } from './shapes.ts';
 
-/** The stack of an error, as each engine shows it, and the constants of DOMException. */
-const errorNoise = /^(stack|toString|fileName|sourceURL|(line|column)(Number)?|[A-Z_]+_ERR)$/;
+/** The stack of an error, as each engine shows it, the constants of DOMException, and what its lineage provides. */
+const errorNoise = /^(stack|constructor|toString|fileName|sourceURL|(line|column)(Number)?|[A-Z_]+_ERR)$/;
 /** These fields of an error are kept even if they are hidden. Zod hides `issues`, and got hides `response`. */
 const errorParts = [...errorFields, 'issues', 'response'];
 
@@ -124,7 +124,11 @@ function builtInStandInOf(value: object, { kind, base }: Shape): object {
   const methods: string[] = [];
   for (const key of new Set([...(isError ? ['name', 'message'] : []), ...membersOf(value, base)])) {
     const isHidden = !isField(value, key);
-    if (isHidden && isIgnored(key, kind)) continue;
+    if (isHidden && isIgnored(key, kind)) {
+      // A class may recognize its errors by a private member, so reading one must throw, as calling a method does.
+      if (isError && isPrivate(key) && !isMethod(value, key)) methods.push(key);
+      continue;
+    }
     const original = peek(value, key);
     const field = isError ? errorFieldOf(value, key, original) : original;
     const isPart = (isError && errorParts.includes(key)) || isOpaque(field) || lossOf(field) !== undefined;

@@ -54,7 +54,7 @@ class Writer {
     if (first !== undefined) return { $: 'same', path: pathOf(first) };
     this.#places.set(value, place);
     for (const [name, { type, save }] of this.#classes)
-      if (Object.getPrototypeOf(value) === type.prototype)
+      if (isOfClass(value, type))
         return { $: 'class', name, data: this.write(save(value as never), { parent: place, key: 'data' }) };
 
     if (isPlainArray(value)) return value.map((item, key) => this.write(item, { parent: place, key }));
@@ -70,7 +70,8 @@ class Writer {
     const tested = classesOf(value, shape.base).find(
       (type) => this.#scope.testedClasses?.has(type.name) && !followsLineage(type),
     );
-    if (tested) throw new LostClassError(tested.name, 'a workflow does not store that class');
+    if (tested)
+      throw new LostClassError(`the machine tests for the class ${tested.name}, which a workflow does not store`);
     const json = jsonOf(value, shape);
     if (json === value) return this.#writeObject(standInOf(value, shape), shape, place);
     this.#places.delete(value);
@@ -146,6 +147,13 @@ class Writer {
     return { $: 'hole', id: holes.idOf(value, [where, ...pathOf(place)].join('.')) };
   }
 }
+
+/** An instance of a subclass does not count. But a class that recognizes its own instances may give them a twin's prototype, as Zod does. */
+const isOfClass = (value: object, type: Classes[string]['type']): boolean =>
+  Object.getPrototypeOf(value) === type.prototype ||
+  (Object.hasOwn(type, Symbol.hasInstance) &&
+    classOf(value) === asRecord(type).name &&
+    value instanceof (type as NewableFunction));
 
 function leafOf(value: unknown): Tagged {
   const type = classOf(asRecord(value)) === 'Buffer' ? 'Buffer' : 'devalue';

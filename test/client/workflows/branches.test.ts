@@ -3,8 +3,10 @@ import { Decimal } from 'decimal.js';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type AnyStateMachine, assign, createMachine, fromPromise, not, setup } from 'xstate';
+import { ZodError, ZodRealError, z } from 'zod';
 import { testsOf } from '../../../client/workflows/identity.ts';
 import { messageOf, retryType } from '../../../client/workflows/messages.ts';
+import { restore, store } from '../../../client/workflows/values.ts';
 import { PureInstance } from './pureInstance.ts';
 
 const Branches = suite('workflows: branches');
@@ -28,7 +30,7 @@ function outcomeOf(instance: PureInstance, value?: unknown): unknown {
 class PaymentError extends Error {}
 class CardDeclined extends PaymentError {}
 class CardExpired extends PaymentError {}
-const isInstanceOf = (type: new () => unknown): AnyStateMachine =>
+const isInstanceOf = (type: new (...parts: never[]) => unknown): AnyStateMachine =>
   choosing(({ context, event }: Arguments) => (event.value ?? context.value) instanceof type);
 
 Branches('an error is an instance of its own classes, also in a later step, and `Error` is left as it was', () => {
@@ -63,14 +65,65 @@ Branches('an instance fails if a name and a text do not tell the class of an err
   for (const [thrown, tested] of [[factory(), factory()], [CardDeclined, edited], minified] as const)
     assert.match(
       `${outcomeOf(new PureInstance(isInstanceOf(tested)), new thrown())}`,
-      /is in doubt; add .* or test a field/,
+      /`instanceof \w+`, but .* is in doubt; test a field/,
     );
+  assert.match(
+    `${outcomeOf(new PureInstance(isInstanceOf(class extends Error {})), new (class extends Error {})())}`,
+    'tests for a class without a name',
+  );
+});
+
+Branches('a name of three letters tells the class, unless the code is minified', () => {
+  class App extends Error {}
+  class Api extends Error {}
+  class Refused extends App {}
+  assert.is(outcomeOf(new PureInstance(isInstanceOf(App)), new Refused()), 'yes');
+  assert.is(outcomeOf(new PureInstance(isInstanceOf(Api)), new Refused()), 'no');
+  const minified = new Function('return class Ape extends Error{}')();
+  assert.match(`${outcomeOf(new PureInstance(isInstanceOf(minified)), new minified())}`, 'is in doubt');
+});
+
+Branches('a DOMException is an instance of its classes, and `DOMException` is left as it was', () => {
+  class Overdue extends DOMException {}
+  const value = new DOMException('too late', 'TimeoutError');
+  assert.is(outcomeOf(new PureInstance(isInstanceOf(DOMException)).send({ type: 'keep', value })), 'yes');
+  assert.is(outcomeOf(new PureInstance(isInstanceOf(DOMException)), new CardDeclined()), 'no');
+  assert.is(outcomeOf(new PureInstance(isInstanceOf(Overdue)), new Overdue()), 'yes');
+  assert.is(outcomeOf(new PureInstance(isInstanceOf(Overdue)), value), 'no');
+  assert.not.throws(() => store(value, { testedClasses: new Set(['DOMException']) }));
+  assert.not.ok(Object.hasOwn(DOMException, Symbol.hasInstance));
+});
+
+Branches('a class that recognizes its errors by a private member fails the instance, unless it is in `classes`', () => {
+  const { error } = z.string().safeParse(1);
+  assert.match(`${outcomeOf(new PureInstance(isInstanceOf(ZodError)), error)}`, /has lost "_zod".*test a field/);
+  assert.is(outcomeOf(new PureInstance(isInstanceOf(ZodError)), new CardDeclined()), 'no');
+  assert.is(outcomeOf(new PureInstance(isInstanceOf(CardDeclined)), error), 'no');
+  const save = ({ issues }: ZodError): unknown => issues;
+  const load = (issues: ZodError['issues']): ZodError => new ZodRealError(issues);
+  const scope = { classes: { ZodError: { type: ZodError, save, load } } };
+  assert.instance(restore(store(error, scope), scope), ZodError);
+});
+
+Branches('the `constructor` of an error keeps its name, and any other use of it fails the instance', () => {
+  const value = new CardDeclined();
+  const byName = choosing(({ context }: Arguments) => context.value.constructor.name === 'CardDeclined');
+  assert.is(outcomeOf(new PureInstance(byName).send({ type: 'keep', value })), 'yes');
+  const isAmong = (types: unknown[]): AnyStateMachine =>
+    choosing(({ event }: Arguments) => types.includes(event.value.constructor));
+  assert.match(`${outcomeOf(new PureInstance(isAmong([CardDeclined])), value)}`, 'uses the `constructor`');
+  assert.is(outcomeOf(new PureInstance(isAmong([TypeError])), new TypeError('no')), 'yes');
 });
 
 Branches('any other class that the machine tests for is refused, unless it is in `classes`', () => {
   const event = { type: 'go', value: [new Decimal(1)] };
   const { classes: testedClasses } = testsOf(choosing(({ event }: Arguments) => event.value[0] instanceof Decimal));
-  assert.throws(() => messageOf(event, { testedClasses }), /`instanceof Decimal`/);
+  assert.throws(() => messageOf(event, { testedClasses }), /tests for the class Decimal/);
+  for (const guard of [
+    ({ event }: Arguments) => event.value[0].constructor === Decimal,
+    ({ event }: Arguments) => event.value[0].constructor.name === 'Decimal',
+  ])
+    assert.throws(() => messageOf(event, { testedClasses: testsOf(choosing(guard)).classes }), /the class Decimal/);
   messageOf(event, { testedClasses, classes: { Decimal: { type: Decimal, save: String, load: Decimal } } });
   const src = fromPromise(async ({ input }) => input instanceof Decimal);
   assert.is(testsOf(createMachine({ invoke: { src } })).classes.size, 0, 'a promise may test its own values');

@@ -427,9 +427,9 @@ test('fails at an output that would lose a class that it tests for, and goes on 
   });
   const before = workflows(log, 'approvals', machine, v1);
   const worker = before.work();
-  assert.match((await failureOf(before.start('b', new Approval()))).message, 'instanceof Approval');
+  assert.match((await failureOf(before.start('b', new Approval()))).message, 'the class Approval');
   await before.start('a');
-  assert.match((await failureOf(before.result('a'))).message, 'instanceof Approval');
+  assert.match((await failureOf(before.result('a'))).message, 'the class Approval');
   await worker.stop();
   const classes = { Approval: { type: Approval, save: () => null, load: () => new Approval() } };
   const after = workflows(log, 'approvals', machine, { ...v1, classes });
