@@ -8,8 +8,8 @@
 
 import { asRecord } from '../../../protocol/unknown.ts';
 import { mayHoldCredential, withoutCredentials, withoutQueries } from '../../values/credentials.ts';
-import { define, lossOf, withLoss } from './losses.ts';
-import { classOf, hasMethod, isField, isObject, isPrivate, membersOf, peek } from './shapes.ts';
+import { define, isPrivate, lossOf, withLoss } from './losses.ts';
+import { classOf, hasMethod, isField, isObject, membersOf, peek } from './shapes.ts';
 
 /** The fields in which errors and responses keep their request. */
 const requestFields = ['config', 'options', 'request', 'req'];

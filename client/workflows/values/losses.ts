@@ -1,6 +1,5 @@
 /** Marks the members that an object has lost, so that using one throws, and so that the object is stored again with the same loss. */
 import { LostClassError } from './lineage.ts';
-import { isPrivate } from './shapes.ts';
 
 export interface Loss {
   /** The name of the original's class, for the error message. */
@@ -22,6 +21,9 @@ const losses = new WeakMap<object, Loss>();
 export const recordedErrors = new WeakSet<object>();
 
 export const lossOf = (value: unknown): Loss | undefined => losses.get(value as object);
+
+/** By convention, these names are private. */
+export const isPrivate = (key: string): boolean => /^(_|\$_)/.test(key);
 
 export function withLoss<T extends object>(object: T, loss: Loss): T {
   if (loss.lost.length > 0) losses.set(object, loss);

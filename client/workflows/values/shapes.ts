@@ -85,9 +85,6 @@ export function isPlainArray(value: object): value is unknown[] {
 
 export const isField = (value: object, key: string): boolean => Object.prototype.propertyIsEnumerable.call(value, key);
 
-/** By convention, these names are private. */
-export const isPrivate = (key: string): boolean => /^(_|\$_)/.test(key);
-
 /** The names of an object's own members, and of those that it inherits from classes other than its built-in base. */
 export function membersOf(value: object, base = shapeOf(value).base): string[] {
   const chain = prototypesOf(value);

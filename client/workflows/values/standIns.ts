@@ -9,14 +9,13 @@
 import { errorFields } from './forms.ts';
 import { errorFieldOf, isOpaque, isResponse, opaqueStandInOf, responseFieldOf, withheld } from './http.ts';
 import { lineageOf, lineages } from './lineage.ts';
-import { define, lossOf, recordedErrors, withLoss } from './losses.ts';
+import { define, isPrivate, lossOf, recordedErrors, withLoss } from './losses.ts';
 import {
   classesOf,
   classOf,
   hasMethod,
   isField,
   isObject,
-  isPrivate,
   membersOf,
   ownNamesOf,
   peek,
