@@ -48,7 +48,7 @@ export class Pipeline {
     this.core = new Core(input, log, recovered, scope);
     this.role = new Role(this.core);
     this.#donor = new Donor(this.core);
-    this.#witness = new Witness(this.core, recovered);
+    this.#witness = new Witness(this.core, identity);
   }
 
   receive(event: PipelineEvent): void {

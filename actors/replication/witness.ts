@@ -2,12 +2,12 @@
  * Finds out whether this node was started on an older copy of its own folder, such as a disk snapshot (R25a). Such a node has forgotten
  * writes that it has acknowledged, so its vote could lose them. It cannot tell that from a restart, but its peers can.
  *
- * Each node stores a *sighting* of every other voter's disk: its newest boot, and how much of the committed log it held. Neither ever
- * goes down. When two nodes connect, each shows the other that sighting, before it sends any vote:
+ * Each node stores a *sighting* of every other voter's disk: its newest boot, and how much of the committed log it held.
+ * When two nodes connect, each shows the other that sighting, before it sends any vote:
  *
  *   witness                                     node
- *      |---------- SIGHTED (boot, index) -------->|  Is that more than it found on its disk? Then it leaves, and stops as damaged.
- *      |<--------- HOLDING (index) ---------------|  Otherwise it answers, and again every few seconds while its log grows.
+ *      |---------- SIGHTED (boot, index) -------->|  If that boot was never its own, or its log is shorter, it stops as damaged.
+ *      |<--------- HOLDING (index) ---------------|  Otherwise it answers, and again every second while its log grows.
  *
  * A sighting is replaced only by such an answer, so an older copy cannot erase the evidence against it. A copy goes unnoticed if no
  * peer that it meets has seen the disk since the copy was made.
@@ -15,28 +15,27 @@
 
 import type { Index, NodeId } from '../../protocol/epoch.ts';
 import type { Hello, Holding, Sighted } from '../../protocol/formats/frames.ts';
-import type { Sighting } from '../../protocol/formats/identityRecord.ts';
+import type { Identity, Sighting } from '../../protocol/formats/identityRecord.ts';
 import { formatOfSightings } from '../../protocol/formats/logFormats.ts';
-import type { Recovered } from '../runtime/events.ts';
 import { tell } from '../runtime/system.ts';
 import type { Core } from './core.ts';
 
-const holdingIntervalMs = 5_000;
+const holdingIntervalMs = 1_000;
 
 export class Witness {
   readonly #core: Core;
-  readonly #boot: number;
-  /** What this boot found on the disk, or null if the log was known to be damaged already. */
-  readonly #found: { readonly boot: number; readonly index: Index } | null;
+  readonly #identity: Identity;
+  /** The end of the log that this boot found on the disk. */
+  readonly #foundIndex: Index;
   #sightings: readonly Sighting[];
   /** The connected peers whose sighting of this node's disk has been checked. */
   readonly #witnesses = new Set<NodeId>();
   #announced = { index: 0, at: 0 };
 
-  constructor(core: Core, { identity, previousBoot }: Recovered) {
+  constructor(core: Core, identity: Identity) {
     this.#core = core;
-    this.#boot = identity.boot;
-    this.#found = identity.damaged ? null : { boot: previousBoot, index: core.log.last.index };
+    this.#identity = identity;
+    this.#foundIndex = core.log.last.index;
     this.#sightings = identity.sightings ?? [];
   }
 
@@ -50,12 +49,11 @@ export class Witness {
     this.#witnesses.delete(peer);
   }
 
-  check(peer: NodeId, { boot, index }: Sighted): void {
-    const found = this.#found;
+  check(peer: NodeId, sighted: Sighted): void {
     const { scope, peers } = this.#core;
-    if (found && boot !== this.#boot && (boot > found.boot || index > found.index)) {
+    if (this.#isOlderThan(sighted)) {
       tell(scope, 'formation', { type: 'voice.lost', peers: [...peers] });
-      tell(scope, 'writer', { type: 'copy.found', witness: peer, boot });
+      tell(scope, 'writer', { type: 'copy.found', witness: peer, boot: sighted.boot });
       return;
     }
     this.#witnesses.add(peer);
@@ -79,6 +77,14 @@ export class Witness {
     if (index === this.#announced.index || at - this.#announced.at < holdingIntervalMs) return;
     this.#announced = { index, at };
     for (const peer of this.#witnesses) this.#core.send(peer, { kind: 'holding', index });
+  }
+
+  /** A node that has started as damaged knows already that it may lack entries. */
+  #isOlderThan({ boot, index }: Sighted): boolean {
+    const { damaged, boot: ownBoot, earlierBoots = [] } = this.#identity;
+    if (damaged || boot === ownBoot) return false;
+    const isForeignBoot = boot > (earlierBoots[0] ?? ownBoot) && !earlierBoots.includes(boot);
+    return isForeignBoot || index > this.#foundIndex;
   }
 
   /** Entries that are both committed and durable here are never truncated. */

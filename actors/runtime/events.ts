@@ -591,8 +591,6 @@ export interface Violation {
 
 export interface Recovered {
   readonly identity: Identity;
-  /** The boot number that was on the disk, before this boot raised it. */
-  readonly previousBoot: number;
   readonly log: RecoveredLog;
   /** The idempotency keys of the committed log. */
   readonly keys: KeyTable;

@@ -61,6 +61,8 @@ export const firstBoots = 2 ** 40;
  * It stays far below the 2^20 boots after which the ranges of nonces wrap around.
  */
 const bootStep = ({ wallClock }: RecoveryInput): number => 1 + ((wallClock?.now() ?? 0) & 0xffff);
+/** An older copy of a folder is found out even if it has been started this often before it meets a peer. */
+const maxEarlierBoots = 32;
 /** Log the progress every this many segments. Those without a summary are read in full, which can take minutes. */
 const logProgressEvery = 50;
 
@@ -236,6 +238,7 @@ function recoverLog(
       ...kept,
       ...(input.memory && { voters, isDiskOutdated }),
       boot: identity.boot + bootStep(input),
+      earlierBoots: [...(identity.earlierBoots ?? []), identity.boot].slice(-maxEarlierBoots),
       promised: Math.max(identity.promised, outcome.last.epoch),
       promisedTo: outcome.last.epoch > identity.promised ? null : identity.promisedTo,
       damaged: identity.damaged || outcome.verdict.kind === 'damaged' || lost || isOutdated,
@@ -245,7 +248,6 @@ function recoverLog(
     streams.completeAt = Math.max(streams.completeAt, outcome.log.asOf ?? 0);
     const recovered = {
       identity: saved,
-      previousBoot: identity.boot,
       log: outcome.log,
       keys,
       streams,

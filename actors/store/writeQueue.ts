@@ -170,9 +170,11 @@ export class WriteQueue implements ExtentKeeper {
       case 'sightings':
         this.identity = { ...identity, sightings: order.sightings };
         return order.isNewBoot;
-      case 'olderCopy':
-        this.identity = { ...identity, damaged: true, boot: Math.max(identity.boot, order.boot) + skippedBoots };
+      case 'olderCopy': {
+        const boot = Math.max(identity.boot, order.boot) + skippedBoots;
+        this.identity = { ...identity, damaged: true, boot, earlierBoots: [] };
         return true;
+      }
       case 'heal': {
         const isDiskOutdated = this.#isInMemory && this.segments.last.index > 0;
         this.identity = {

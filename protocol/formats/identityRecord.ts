@@ -5,7 +5,7 @@
  *
  * The version is the log format. A release that does not know it leaves the data directory alone (R41).
  *
- * - A slot is 4 KiB. The largest identity (seven voters, all being replaced) takes two thirds of that, so the file never has to grow.
+ * - A slot is 4 KiB. The largest identity (seven voters, all being replaced) takes three quarters of that, so the file never has to grow.
  * - `crc` covers everything after it up to the end of the JSON, so a partly written slot is invalid.
  * - A 'blank' slot is all zeros and was never written. An 'unsupported' slot is valid but comes from a newer release.
  */
@@ -47,6 +47,8 @@ export interface Identity {
   /** The disk of the node that got the promise (R31). Null if the file does not name one. */
   readonly promisedTo: Incarnation | null;
   readonly boot: number;
+  /** The boots before this one, oldest first. A peer that has met any other boot since the oldest has met another copy (R25a). */
+  readonly earlierBoots?: readonly number[] | undefined;
   /** Whether the log has lost data that had been fsynced (R-D3). */
   readonly damaged: boolean;
   /** Shows whether the newest segment was removed or cut (R-D3). */
@@ -103,6 +105,7 @@ export function encodeSlot({ sequence, identity }: Slot): Buffer {
       extent: identity.extent,
       voters: identity.voters && [...identity.voters],
       isDiskOutdated: identity.isDiskOutdated,
+      earlierBoots: identity.earlierBoots,
       sightings: identity.sightings,
       rescue,
     }),
@@ -180,6 +183,7 @@ function identityOf(value: unknown): Identity | null {
     ...(extent && { extent }),
     ...(voters && { voters }),
     ...(fields.isDiskOutdated === true && { isDiskOutdated: true }),
+    ...(Array.isArray(fields.earlierBoots) && { earlierBoots: fields.earlierBoots.filter(isCount) }),
     ...(Array.isArray(fields.sightings) && { sightings: fields.sightings.filter(isSighting) }),
   };
   if (rescue === undefined) return read;

@@ -42,6 +42,12 @@ for (const [name, live] of Object.entries(laterLives))
       assert.is(scenario.written(3).kind, 'done'); // Only nodes 1 and 3 have this write.
       cluster.kill(3);
       restore(scenario, 1, snapshot);
+      // Starts that meet no peer raise the copy's boot number past the one that node 2 knows.
+      for (let i = 0; i < 5; i++) {
+        cluster.start(1);
+        scenario.run(20_000);
+        cluster.kill(1);
+      }
 
       cluster.start(1, 2);
       scenario.run(5_000);

@@ -115,7 +115,6 @@ export class PipelineWorld {
         compacts: true,
         recovered: {
           identity,
-          previousBoot: identity.boot - 1,
           log: { runs: runsOf(batches), floor: logStart, messageLamport: 0, tail: batches, commit, configurations },
           keys,
           streams: new CommittedStreams(),
