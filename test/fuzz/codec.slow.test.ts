@@ -180,7 +180,10 @@ Frames(
         const allocated = allocatedBy(() => {
           read = decodeFrame(resealed(bytes));
         });
-        assert.is(allocated, 0, 'a decoder makes views');
+        assert.ok(
+          allocated <= (frame.kind === 'append' || frame.kind === 'data' ? bytes.length : 0),
+          'a decoder copies only a batch',
+        );
         if ((read as typeof read | object) !== 'malformed')
           assert.ok(leavesOf(read) <= 64 + bytes.length, 'list of nothing');
       }),

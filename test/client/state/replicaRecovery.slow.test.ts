@@ -211,7 +211,7 @@ slow(test)(
   'keeps the sum and never overdraws while leaders are killed under concurrent transfers',
   async (log, client, cluster) => {
     const names = ['a', 'b', 'c', 'd'].map((name) => `bank/${name}`);
-    const logic = { ...account, version: '1' };
+    const logic = counting({ ...account, version: '1' }); // A snapshot serves only the same code.
     // Each account is a few events short of a snapshot, so snapshots are written in the middle of the transfers.
     await log.appendAll(names.map((stream) => ({ stream, values: [50, ...Array(994).fill(0)], keep: true })));
     const counts = { done: 0, refused: 0 };

@@ -1,4 +1,6 @@
 /** `consume()` at a cluster of three nodes: results and failures. */
+
+import { AsyncResource } from 'node:async_hooks';
 import { hostname } from 'node:os';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -67,11 +69,13 @@ slow(test)('it acknowledges as much as fits in one write', async ({ log, sent, d
   };
   for (const [name, resultsOf] of Object.entries(cases)) {
     const group = `fit-${name}`;
+    // A read in the handler's own context would make the worker take one message at a time.
+    const readResults = AsyncResource.bind(() => all(log.stream(`${group}/*`).read()));
     await log.stream(group).append([0, 1, 2]);
     const before = sent('ack').length;
     const seen: number[] = [];
     log.consume<number>(group, { streams: group }, async ({ value }) => {
-      if (name === 'expected') tail = (await all(log.stream(`${group}/*`).read())).at(-1)?.offset ?? '-1';
+      if (name === 'expected') tail = (await readResults()).at(-1)?.offset ?? '-1';
       seen.push(value);
       return resultsOf(value, group);
     });
