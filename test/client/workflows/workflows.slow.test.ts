@@ -163,7 +163,7 @@ test('records each state, and lets the records expire even if all events came in
   await flow.start('a', undefined);
   await flow.send('a', { type: 'end' });
   const pool = flow.work();
-  await until('the records', async () => (await log.listStreams({ prefix: 'snapshots/quick/a' }))[0]);
+  await until('the records', async () => (await log.describeGroup('quick').catch(() => {}))?.lag === 0 || undefined);
   await until('the machine', async () => (await namesBelow(log, 'snapshots/quick/$'))[0]);
   await pool.stop();
   const states: unknown[] = [];
