@@ -7,16 +7,18 @@ import type { StreamSource } from '../streams/calls.ts';
 import type { Consumer, Handler, WorkerOptions } from '../types.ts';
 import { exact } from '../values/exact.ts';
 import { Callbacks } from './callbacks.ts';
+import { checkExact } from './delivery.ts';
 import { checkGroupOptions, checkOwnOptions, workerOptions } from './options.ts';
-import type { StartWorkers, WorkerSource, WorkPlan } from './plan.ts';
+import type { GroupWork, StartWorkers, WorkerSource, WorkPlan } from './plan.ts';
 import { Reporter } from './reporter.ts';
 import { Worker } from './worker.ts';
 import { startWorkerSet } from './workerSet.ts';
 
 export function consume<V>(source: WorkerSource, group: string, options: WorkerOptions, handle: Handler<V>): Consumer {
   if (typeof handle !== 'function') throw new TypeError('consume needs a handler');
-  const handleExact: Handler<unknown> = (delivery) => {
-    exact(delivery.value);
+  const handleExact: GroupWork['handle'] = (delivery, lease) => {
+    if (lease.limitsTries) checkExact(delivery.value);
+    else exact(delivery.value);
     return (handle as Handler<unknown>)(delivery);
   };
   checkOptions('consume', options, workerOptions);

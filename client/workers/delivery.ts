@@ -1,7 +1,10 @@
 /** Builds what a handler gets for one message of a lease. */
+import { PermanentFailure } from '../common/handlerErrors.ts';
 import { envelopeOf } from '../streams/envelope.ts';
 import type { Delivery } from '../types.ts';
+import { exact } from '../values/exact.ts';
 import type { Lease, LeasedMessage } from '../wire.ts';
+import { reasonOf } from './reasons.ts';
 
 interface Holder {
   readonly lease: Lease;
@@ -28,4 +31,13 @@ export function deliveryOf(message: LeasedMessage, holder: Holder): Delivery<unk
   );
   Object.defineProperty(delivery, holderKey, { value: holder });
   return Object.defineProperty(delivery, 'signal', signalProperty) as Delivery<unknown>;
+}
+
+/** No other try could read the value either. */
+export function checkExact(value: unknown, subject?: string): void {
+  try {
+    exact(value, subject);
+  } catch (error) {
+    throw new PermanentFailure(reasonOf(error));
+  }
 }

@@ -298,6 +298,9 @@ export class LeaseRun implements LeaseControl {
     if (stored) Object.assign(this.lease, { failures: 0 });
     return stored;
   }
+  get limitsTries(): boolean {
+    return Boolean(this.lease.tries);
+  }
   isLastOf(tries = this.lease.tries ?? 0): boolean {
     return tries > 0 && this.lease.failures + 1 >= tries;
   }

@@ -122,6 +122,8 @@ export interface LeaseControl {
   readonly isStopping: boolean;
   /** Writes the appends if the lease holds, which resets the job's failures. Resolves with undefined if the run is interrupted first. */
   storeSteps(appends: readonly EncodedAppend[]): Promise<StoredAppends | undefined>;
+  /** False in a group with `tries: 0`, which never gives up on a message by itself. */
+  readonly limitsTries: boolean;
   /** Whether a failure now would use the last of these tries. Default: those of the group. */
   isLastOf(tries?: number): boolean;
   /** If the handler fails, these tries apply instead of the group's. 0 means no limit. */

@@ -101,8 +101,13 @@ test('an integer that JavaScript would round fails only its own job or read', as
   assert.equal(read, [harmless]);
   await isRefused(() => log.state('s', counting));
   await isRefused(() => json().decode(id));
-  log.consume('g', { streams: 's', from: 'start', tries: 1 }, () => {});
+  log.consume('g', { streams: 's', from: 'start', backoffMs: 60_000 }, () => {});
   await until('the dead letter', async () => (await storedIn(log, 'dead/g')).includes(`has the integer ${id}`));
+
+  log.consume('endless', { streams: 's', from: 'start', tries: 0, backoffMs: 1 }, () => {});
+  await until('a group without a limit tries again', async () =>
+    /"failures":[2-9]/.test(await (await fetch(`${log.url}/v1/groups/endless/streams`)).text()),
+  );
 
   const machine = createMachine({
     initial: 'open',
@@ -125,9 +130,10 @@ test("a queue stores its schema's defaults, and not the fields that it strips", 
   await slow.add(input, { id: 'b' });
   await slow.add(input, { id: 'c', sequence: 's', afterMs: 1 });
   await slow.addAll([input, input], (_, i) => ({ id: 'de'[i] as string }));
-  await log.appendAll([queue.prepare(input, { id: 'f' })]);
+  const prepared = queue.prepare(input);
+  await log.appendAll([prepared]);
   queue.work(({ value }) => value);
-  for (const id of 'abcdef') {
+  for (const id of [...'abcde', prepared.id]) {
     const result = await queue.job(id).result();
     const [{ value }] = (await valuesOf(log, `jobs/q/${id}`)) as [{ value: { key: string } }];
     assert.equal(value, { n: 1, list: [{ to: 'ann' }], key: value.key }, id);
@@ -141,6 +147,24 @@ test("a queue stores its schema's defaults, and not the fields that it strips", 
   const renaming = log.queue('r', { schema: z.object({ a: z.number().optional() }).transform(({ a }) => ({ b: a })) });
   renaming.work(({ value }) => value);
   assert.equal(await (await renaming.add({ a: 1 })).result(), { b: 1 });
+});
+
+test("a result that JSON would damage makes a consumer's message a dead letter at once", async (log) => {
+  await log.stream('s').append([1]);
+  log.consume('g', { streams: 's', from: 'start', backoffMs: 60_000 }, () => [{ stream: 't', values: [new Map()] }]);
+  await until('the dead letter', async () => (await storedIn(log, 'dead/g')).includes('Map'));
+});
+
+test('a write with a key can be repeated, although the schema of its job generates a default', async (log) => {
+  const schema = z.object({ key: z.string().default(() => crypto.randomUUID()) });
+  const queue = log.queue('q', { schema });
+  for (const options of [{ id: 'a' }, { id: 'b', sequence: 's' }, { id: 'c', afterMs: 1 }]) {
+    const write = () => log.appendAll([{ stream: 's', values: [1] }, queue.prepare({}, options)], { key: options.id });
+    assert.equal(await write(), await write());
+  }
+  assert.equal(await valuesOf(log, 's'), [1, 1, 1]);
+  queue.work(({ value }) => typeof value.key);
+  assert.is(await queue.job('a').result(), 'string');
 });
 
 test("Temporal's instants and zoned times stand for dates", async (log) => {

@@ -3,8 +3,8 @@
 import { asRecord, errorCode } from '../../../protocol/unknown.ts';
 import { PermanentFailure } from '../../common/handlerErrors.ts';
 import type { Delivery } from '../../types.ts';
-import { exact } from '../../values/exact.ts';
 import { storable } from '../../values/storable.ts';
+import { checkExact } from '../../workers/delivery.ts';
 import { Completion, type LeaseControl } from '../../workers/plan.ts';
 import { reasonOf } from '../../workers/reasons.ts';
 import type { WorkerContext } from '../context.ts';
@@ -80,15 +80,6 @@ const permanentIfInvalid = (validate: () => Promise<unknown>): Promise<unknown> 
   validate().catch((error) => {
     throw errorCode(error) === 'JOB_INVALID' ? new PermanentFailure(error.message) : error;
   });
-
-/** No other try could read the value either. */
-export function checkExact(value: unknown, subject?: string): void {
-  try {
-    exact(value, subject);
-  } catch (error) {
-    throw new PermanentFailure(reasonOf(error));
-  }
-}
 
 /** Another try would only repeat the job's effects. */
 function storableResult(result: unknown, lease: LeaseControl): unknown {
