@@ -7,10 +7,10 @@ import * as api from '../../api/deadLetters.ts';
 import { HttpError, orThrow, refusalOf } from '../../api/errors.ts';
 import { defaultTimeoutMs } from '../../api/parsing/query.ts';
 import type { Letter } from '../../database/decide/groups/deadLetters.ts';
-import { deadJobIn } from '../../database/decide/jobs/letters.ts';
 import { findOrphanedLetters } from '../../database/reading/groupState.ts';
 import { keepsJobs } from '../../database/reading/jobState.ts';
 import { offsetText } from '../../database/schema/envelopes.ts';
+import type { ChosenLetter } from '../../database/schema/jobRequests.ts';
 import type { Group } from '../../database/table/groups/group.ts';
 import { oneLine } from '../../protocol/formats/json.ts';
 import { send } from '../answer/answer.ts';
@@ -21,7 +21,7 @@ import { archiveWaitFor, withArchiveWait } from '../load/archiveWait.ts';
 import { pieceBytes } from '../load/limits.ts';
 import { activeQueue } from '../queues/access.ts';
 import { countIn, writeStep } from '../queues/actions.ts';
-import { toReplay } from '../queues/choosing.ts';
+import { findDeadJob, toReplay } from '../queues/deadJobs.ts';
 import type { Write } from '../request/writes.ts';
 import { answered, type Input, type ResultOf, route } from '../routing/route.ts';
 import { setHeaders } from '../streams/answers.ts';
@@ -97,7 +97,7 @@ async function takeLetters(
         if (ctx.res.closed) return answered;
         const some = letters.slice(i, i + api.lettersInWrite);
         count += await (replaysJobs
-          ? replayJobs(edge, ctx, group, some, write)
+          ? replayJobs(edge, ctx, streams, group, some, write)
           : take(edge, ctx, group, some, replays, write));
       }
     }
@@ -127,13 +127,17 @@ async function take(
 async function replayJobs(
   edge: WriteNeeds,
   ctx: LiveExchange,
+  streams: StreamsFacade,
   group: Group,
   read: readonly Letter[],
   write: Write,
 ): Promise<number> {
-  const letters = read.flatMap(({ message }) => {
-    const dead = deadJobIn(group.row.name, message.value);
-    return dead ? toReplay(message, dead) : [];
-  });
+  const view = streams.view();
+  if (isError(view)) throw refusalOf(view);
+  const letters: ChosenLetter[] = [];
+  for (const { message } of read) {
+    const found = await findDeadJob(streams, { view, group }, message);
+    if (found) letters.push(toReplay(message, found));
+  }
   return countIn(await writeStep(edge, ctx, group, { action: 'retry', letters }, write));
 }

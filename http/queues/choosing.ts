@@ -5,11 +5,9 @@ import { orThrow } from '../../api/errors.ts';
 import { recordToFind } from '../../api/jobs.ts';
 import { isChosen } from '../../database/decide/jobs/actions.ts';
 import { areTied, jobDelayedBy } from '../../database/decide/jobs/dueOrder.ts';
-import { type DeadJob, deadJobIn } from '../../database/decide/jobs/letters.ts';
-import { asListed, plainRecordOf, recordOfLetter } from '../../database/decide/jobs/replay.ts';
+import { plainRecordOf } from '../../database/decide/jobs/replay.ts';
 import { findDeadLetterRow } from '../../database/reading/groupState.ts';
 import { asJob, type JobRow, openLetterOf, recordsIn, type Table, tenantOf } from '../../database/reading/jobState.ts';
-import type { StreamMessage } from '../../database/reading/reading.ts';
 import { keyOf, prefixOf } from '../../database/schema/jobNames.ts';
 import { type ChosenLetter, jobsInStep } from '../../database/schema/jobRequests.ts';
 import type { StreamId, StreamRow } from '../../database/schema/rows.ts';
@@ -18,12 +16,12 @@ import type { Group } from '../../database/table/groups/group.ts';
 import { nextAfter, rangeBelow } from '../../database/table/streams/streamMap.ts';
 import type { Lamport } from '../../protocol/epoch.ts';
 import { SkippingReader } from '../streams/reader.ts';
+import { findDeadJob, noContents, toReplay } from './deadJobs.ts';
 import type { Cursor, Filter } from './filter.ts';
 
 /** A step looks at this many rows for each job that it can take, so that it does not hold up the node (R76). */
 const rowsPerJob = 5;
 const bytesInStep = 512 * 1024;
-const noContents = Buffer.alloc(0);
 
 export interface Chosen {
   readonly jobs: readonly StreamId[];
@@ -143,28 +141,22 @@ async function chooseLetters(
   const replaysAll = filter.action === 'retry' && !ids && filter.tenant === null && trustsRecords;
   const letters: ChosenLetter[] = [];
   for (const message of messages) {
-    const { offset, count, value } = message;
+    const { offset, count } = message;
     if (offset > upTo || !group.letters.isOpen(count)) continue;
     const plain = replaysAll && plainRecordOf(view.table, message);
     if (plain) {
       letters.push({ offset, count, record: plain.id, contents: noContents });
       continue;
     }
-    const dead = deadJobIn(filter.queue, value);
-    const record = dead && recordOfLetter(view.table, dead, message);
-    const listed = dead && (ids || filter.tenant !== null) ? asListed(view.table, dead, record) : undefined;
+    const discardsAll = filter.action === 'cancel' && !ids && filter.tenant === null;
+    const found = discardsAll ? undefined : await findDeadJob(streams, { view, group }, message);
+    const listed = found?.listed;
     // The newer job may have been cleaned up since this one was listed under its spare id.
     if (ids && !(listed && (ids.has(listed.id) || ids.has(keyOf(listed.spareRecord))))) continue;
     if (filter.tenant !== null && filter.tenant !== listed?.routing.tenant) continue;
     if (filter.action === 'cancel') letters.push({ offset, count, record: 0, contents: noContents });
-    else if (dead) letters.push(toReplay(message, dead, trustsRecords ? record : undefined));
+    else if (found) letters.push(toReplay(message, found, trustsRecords));
   }
   const last = messages.at(-1)?.offset ?? Infinity;
   return { letters, next: last < Math.min(upTo, row.tail) ? { upTo, after: last } : null };
 }
-
-/** The leader needs the letter itself only if it may have to create the job's record, sequence or schedule. */
-export const toReplay = ({ offset, count, value }: StreamMessage, { line }: DeadJob, record?: JobRow): ChosenLetter =>
-  record && line === null
-    ? { offset, count, record: record.id, contents: noContents }
-    : { offset, count, record: 0, contents: value };

@@ -8,8 +8,6 @@
 import type { StreamsFacade } from '../../actors/facade.ts';
 import type { recentFailure } from '../../api/queues.ts';
 import type { TypeOf } from '../../api/schema/shapes.ts';
-import { deadJobIn } from '../../database/decide/jobs/letters.ts';
-import { asListed, recordOfLetter } from '../../database/decide/jobs/replay.ts';
 import { countOpenLetters, findDeadLetterRow } from '../../database/reading/groupState.ts';
 import { textOf } from '../../database/reading/jobMessages.ts';
 import { recordsIn } from '../../database/reading/jobState.ts';
@@ -21,6 +19,7 @@ import { maxRecentFailures } from '../../database/table/jobs/activity.ts';
 import { objectIn, parsed } from '../../protocol/formats/json.ts';
 import { asRecord } from '../../protocol/unknown.ts';
 import type { Queue } from './calls.ts';
+import { findDeadJob } from './deadJobs.ts';
 import { lastOf } from './snapshots.ts';
 
 type Failure = TypeOf<typeof recentFailure>;
@@ -51,12 +50,12 @@ function attemptRowsOf({ view: { table }, group }: Queue): StreamRow[] {
 async function failuresInLetters(streams: StreamsFacade, { view, group }: Queue): Promise<Failure[]> {
   if (countOpenLetters(view.table, group) === 0) return [];
   const letters = await lastOf(streams, view, findDeadLetterRow(view.table, group), maxRecentFailures);
-  return letters.flatMap((letter) => {
-    const job = group.letters.isOpen(letter.count) ? deadJobIn(group.row.name, letter.value) : undefined;
-    if (!job) return [];
-    const { id } = asListed(view.table, job, recordOfLetter(view.table, job, letter));
-    return failureOf(id, job.attempts.at(-1) ?? '', letter.time, textOf(parsed(job.error)));
-  });
+  const failures: Failure[] = [];
+  for (const letter of letters) {
+    const job = (await findDeadJob(streams, { view, group }, letter))?.listed;
+    if (job) failures.push(failureOf(job.id, job.attempts.at(-1) ?? '', letter.time, textOf(parsed(job.error))));
+  }
+  return failures;
 }
 
 /** Any client may have written the attempt, and an old letter has none. Then `time` and `reason` stand in. */

@@ -8,11 +8,9 @@
 import type { StreamsFacade } from '../../actors/facade.ts';
 import { invalid, orThrow } from '../../api/errors.ts';
 import * as api from '../../api/jobs.ts';
-import { deadJobIn } from '../../database/decide/jobs/letters.ts';
-import { asListed, recordOfLetter } from '../../database/decide/jobs/replay.ts';
 import { countOpenLetters, findDeadLetterRow } from '../../database/reading/groupState.ts';
 import { asJob, type JobRow, openLetterOf, recordsIn, tenantOf } from '../../database/reading/jobState.ts';
-import { prefixOf } from '../../database/schema/jobNames.ts';
+import { keyOf, prefixOf } from '../../database/schema/jobNames.ts';
 import type { StreamRow } from '../../database/schema/rows.ts';
 import { nextAfter, rangeBelow } from '../../database/table/streams/streamMap.ts';
 import type { Lamport } from '../../protocol/epoch.ts';
@@ -22,6 +20,7 @@ import { pieceBytes } from '../load/limits.ts';
 import { type Input, JsonText, route } from '../routing/route.ts';
 import { SkippingReader } from '../streams/reader.ts';
 import { type Queue, readyQueue } from './calls.ts';
+import { findDeadJob } from './deadJobs.ts';
 import { deadJobJson, jobJson } from './jobJson.ts';
 import {
   type Cursor,
@@ -154,7 +153,7 @@ async function recordPage(
 async function letterPage(
   streams: StreamsFacade,
   { view, group }: Queue,
-  { queue, tenant, id, limit }: Listing,
+  { tenant, id, limit }: Listing,
   { after, upTo }: LetterRange,
 ): Promise<Page> {
   const jobs: string[] = [];
@@ -165,11 +164,9 @@ async function letterPage(
   for (let bytes = 0; !reader.isUpToDate;) {
     const letters = orThrow(await reader.next());
     for (const { offset, count, value } of letters) {
-      const stored = group.letters.isOpen(count) ? deadJobIn(queue, value) : undefined;
-      const record = stored && recordOfLetter(view.table, stored, { offset, count });
-      const job = stored && asListed(view.table, stored, record);
-      if (job && (id ?? job.id) === job.id && (tenant ?? job.routing.tenant) === job.routing.tenant)
-        jobs.push(deadJobJson(job, offset, record));
+      const { listed: job, record } = (await findDeadJob(streams, { view, group }, { offset, count, value })) ?? {};
+      const hasId = job && (id === undefined || id === job.id || id === keyOf(job.spareRecord));
+      if (hasId && (tenant ?? job.routing.tenant) === job.routing.tenant) jobs.push(deadJobJson(job, offset, record));
       bytes += value.length;
       if ((jobs.length === limit || bytes >= pieceBytes) && offset < upTo)
         return { jobs, next: { after: offset, upTo } };

@@ -83,6 +83,18 @@ export function deadJobIn(queue: string, letter: Buffer): DeadJob | undefined {
   };
 }
 
+/** A copy of the letter from which a replay creates the spare record, even if the job's own name is free. */
+export function withSpareRecord(letter: Buffer, { id, spareRecord, line, message }: DeadJob): Buffer {
+  const job = Buffer.from(membersIn(letter)?.get('job') ?? '{}');
+  const replayOf = membersOf(message)?.get('replay_of') ?? JSON.stringify(id);
+  return withMembers(letter, {
+    stream: JSON.stringify(line ?? spareRecord),
+    job: `${withMembers(job, { id: JSON.stringify(keyOf(spareRecord)) })}`,
+    value: `${withMembers(Buffer.from(message), { replay_of: replayOf })}`,
+    base64: undefined,
+  });
+}
+
 /** The name of a record that the nodes create. If the id is too long for its streams, the number stands in for it. */
 export function recordNameOf(queue: string, id: string, number: number): string {
   const name = streamOf(queue, id);

@@ -45,9 +45,9 @@ export function plainRecordOf(
  * A dead job as clients see it. If a newer job has taken its id, it has that of its spare record. A letter from before log format 8 has no
  * tenant or priority, but its job's record may still exist.
  */
-export function asListed(table: Table, dead: DeadJob, record: JobRow | undefined): DeadJob {
+export function asListed(table: Table, dead: DeadJob, record: JobRow | undefined, hasNewerLetter: boolean): DeadJob {
   const { tenant = record?.settings.tenant, priority = record?.settings.priority } = dead.routing;
-  const name = record?.name ?? (table.named(dead.record) ? dead.spareRecord : dead.record);
+  const name = record?.name ?? (hasNewerLetter || table.named(dead.record) ? dead.spareRecord : dead.record);
   return { ...dead, id: keyOf(name), routing: { tenant, priority } };
 }
 

@@ -13,7 +13,7 @@ import { isActive, type Table } from '../../reading/jobState.ts';
 import type { StreamMessage } from '../../reading/reading.ts';
 import { parseOffset } from '../../schema/envelopes.ts';
 import { covers, deadLettersOf, type GroupRow, type Point, type Position } from '../../schema/groupRows.ts';
-import { placeOf } from '../../schema/jobNames.ts';
+import { placeOf, streamOf } from '../../schema/jobNames.ts';
 import { erasedLetter } from '../../schema/letters.ts';
 import type { StreamId, StreamRow } from '../../schema/rows.ts';
 import type { Group } from '../../table/groups/group.ts';
@@ -78,6 +78,16 @@ function stubOf(letter: unknown): object | undefined {
     stream,
     value: placeOf(stream)?.folder === 'sequences' ? { id: asRecord(value).id } : undefined,
   };
+}
+
+/** The name of the record that a letter's job had. Unlike `deadJobIn`, this also reads a stub. */
+export function findRecordName(queue: string, letter: Buffer): string | undefined {
+  const job = deadJobIn(queue, letter);
+  if (job) return job.record;
+  const { erased, stream, value } = objectIn(letter);
+  const { id } = asRecord(value);
+  if (!erased || typeof stream !== 'string') return undefined;
+  return typeof id === 'string' ? streamOf(queue, id) : stream;
 }
 
 /**

@@ -189,6 +189,48 @@ test(
   { nodes: 1 },
 );
 
+for (const sequence of [undefined, 's'])
+  test(
+    `dead jobs that had the same id keep their listed ids after their cleanup${sequence ? ', in a sequence' : ''}`,
+    async ([node], cluster) => {
+      const queue = new QueueCalls(node, 'twins');
+      await queue.put({ keep_finished: { seconds: 0 } });
+      for (const value of ['first', 'second', 'third']) {
+        await queue.add('a', { value, sequence });
+        await queue.kill();
+        await cluster.advance(6_000);
+      }
+      const listed = async (filter = '') =>
+        (await queue.pages(`state=dead&limit=1${filter}`)).flat().map(({ id, value }) => [id, value]);
+      const [first, second, third] = await queue.ids('state=dead');
+      assert.match(`${first} ${second} ${third}`, /^(a~\d+) (?!\1 )a~\d+ a$/);
+      assert.equal(await listed('&id=a'), [['a', 'third']]);
+      assert.equal(await listed(`&id=${second}`), [[second, 'second']]);
+
+      // The id does not pass to an older job, whether the newest is discarded or the older one is replayed.
+      for (const count of [1, 0]) assert.is(await queue.act('/cancel', { state: 'dead', ids: ['a'] }), count);
+      assert.is(await queue.act('/retry', { ids: [second] }), 1);
+      assert.equal(await queue.ids('state=waiting'), [second]);
+      const { id, record, value, receipt } = await queue.claim();
+      assert.equal([id, record, value], ['a', second, 'second']);
+      assert.equal(await listed(), [[first, 'first']]);
+      await queue.post('/complete', { receipt });
+      await callAt(node, '/v1/groups/twins/replay', { method: 'POST' });
+      assert.equal(await queue.ids('state=waiting'), [first]);
+
+      // The node first reads this letter of `b` when it is spent.
+      await queue.run('/complete');
+      for (const value of ['older', 'discarded']) {
+        await queue.add('b', { value, sequence });
+        await queue.kill();
+        if (value === 'discarded') await queue.act('/cancel', { state: 'dead', ids: ['b'] });
+        await cluster.advance(6_000);
+      }
+      assert.match(`${await listed()}`, /^b~\d+,older$/);
+    },
+    { nodes: 1 },
+  );
+
 test(
   'stacks do not use up the room for dead letters',
   async ([node]) => {

@@ -57,7 +57,7 @@ export interface View {
   to: number;
   readonly name: string;
   readonly hasRecord: boolean;
-  /** Whether it is dead, and a newer job's record has its name. It is then listed as `NAME~NUMBER`. */
+  /** Whether it is dead, and a newer job's record or letter has its name. It is then listed as `NAME~NUMBER`. */
   readonly isDisplaced: boolean;
   /** Whether counts and listings include the job. For a dead one, that depends on its letter instead of its record. */
   readonly isCounted: boolean;

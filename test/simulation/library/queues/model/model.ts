@@ -141,7 +141,10 @@ export class Model {
     const hasRecord = job.record !== undefined;
     const hasLetter = status.state === 'dead' && typeof letter?.fate === 'string';
     const isCounted = hasLetter ? letter.fate === 'open' : hasRecord;
-    const isDisplaced = isCounted && !hasRecord && this.streams.byName.has(name);
+    const isDisplaced =
+      isCounted &&
+      !hasRecord &&
+      (this.streams.byName.has(name) || this.streams.letters.findLast((each) => each.name === name) !== letter);
     const view = {
       job,
       from: this.#journal.now,
@@ -229,9 +232,10 @@ export class Model {
     this.#touched.add(this.streams.open(head).name);
     for (const { stream, value, time, error, failures } of contents) {
       const key = stream.startsWith(`${prefix}schedules/`) ? runId(time) : value?.value?.n;
-      const letter: Letter = { job: key, error, failures, fate: 'open' };
+      const job = key === undefined ? undefined : (this.jobs.get(key) ?? this.#add(key, `${key}`, 0));
+      const letter: Letter = { job: key, name: job?.name, error, failures, fate: 'open' };
       this.streams.letters.push(letter);
-      if (key !== undefined) (this.jobs.get(key) ?? this.#add(key, `${key}`, 0)).letter = letter;
+      if (job) job.letter = letter;
     }
   }
 

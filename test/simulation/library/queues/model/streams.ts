@@ -44,6 +44,8 @@ export interface Stream {
 
 export interface Letter {
   readonly job: JobKey | undefined;
+  /** The name that its job had when it died. */
+  readonly name: string | undefined;
   readonly error: string;
   readonly failures: number;
   /** During its replay, this is the stream in which it waits. */
