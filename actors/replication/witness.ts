@@ -65,9 +65,8 @@ export class Witness {
     const hello = hellos.get(peer);
     if (!hello || !this.#core.votes(peer)) return;
     const others = this.#sightings.filter(({ id, disk }) => id !== peer && configuration.hasVoter(id, disk));
-    const isNewBoot = !this.#sightings.some(({ id, boot }) => id === peer && boot === hello.boot);
     this.#sightings = [...others, { id: peer, disk: hello.incarnation, boot: hello.boot, index }];
-    tell(scope, 'writer', { type: 'disks.sighted', sightings: this.#sightings, isNewBoot });
+    tell(scope, 'writer', { type: 'disks.sighted', sightings: this.#sightings });
   }
 
   /** Runs on each heartbeat. */

@@ -397,8 +397,7 @@ export type WriterEvent =
   | { readonly type: 'promise.persist'; readonly epoch: Epoch; readonly to: Incarnation | null }
   | ({ readonly type: 'roster.persist' } & Founding)
   | { readonly type: 'voice.lost' }
-  /** The index of a sighting is saved with the identity's next change. A new boot is saved at once. */
-  | { readonly type: 'disks.sighted'; readonly sightings: readonly Sighting[]; readonly isNewBoot: boolean }
+  | { readonly type: 'disks.sighted'; readonly sightings: readonly Sighting[] }
   /** This folder is an older copy: the witness has met its disk in a later state, during this boot (R25a). */
   | { readonly type: 'copy.found'; readonly witness: NodeId; readonly boot: number }
   | { readonly type: 'damage.clear' }

@@ -1,5 +1,6 @@
 /**
- * Saves the log's extent a few seconds after a write, so that a lost end counts as damage after a crash too (R-D3).
+ * Saves the log's extent a few seconds after a write, so that a lost end counts as damage after a crash too (R-D3). The sightings of
+ * other nodes' disks are saved with it (R25a).
  *
  * - It writes one slot of the identity file, beside the writer. No batch waits for it, unless that batch begins a segment.
  * - Its timer runs on the pulse, and only until the extent is saved. So it never wakes an idle process.
@@ -27,6 +28,7 @@ export class ExtentSaver {
   #noted: Extent | null = null;
   #savedAt: number;
   #writeMs = 0;
+  #isStopped = false;
 
   constructor(queue: WriteQueue, clock: Clock, failed: (error: DiskError) => void) {
     this.#queue = queue;
@@ -39,16 +41,25 @@ export class ExtentSaver {
   /** Notes that a write to the log has ended, and how long it took. */
   noteWrite(ms: number): void {
     this.#writeMs = ms;
-    if (!this.#round.isSet) this.#beginRound();
+    this.saveSoon();
+  }
+
+  saveSoon(): void {
+    if (!this.#round.isSet && !this.#isStopped) this.#beginRound();
   }
 
   stop(): void {
+    this.#isStopped = true;
     this.#round.cancel();
+  }
+
+  #hasNews(extent: Extent): boolean {
+    return this.#queue.hasNewSightings || this.#queue.extendsSaved(extent);
   }
 
   #beginRound(): void {
     const { extent } = this.#queue.segments;
-    if (!this.#queue.extendsSaved(extent)) return;
+    if (!this.#hasNews(extent)) return;
     this.#noted = extent;
     const now = this.#clock.now();
     this.#round.by(now + msUntilPulse(now) + pulseMs);
@@ -60,9 +71,9 @@ export class ExtentSaver {
     const now = this.#clock.now();
     const isIdle = queue.length === 0 && samePlace(noted, queue.segments.extent);
     const isDue = isIdle || now - this.#savedAt >= writesPerSave * this.#writeMs;
-    if (isDue && queue.extendsSaved(noted) && !queue.identityFile.isSaving) {
+    if (isDue && this.#hasNews(noted) && !queue.identityFile.isSaving) {
       this.#savedAt = now;
-      queue.amendExtent(noted, this.#failed);
+      queue.amend(noted, this.#failed);
     }
     this.#beginRound();
   }

@@ -133,7 +133,7 @@ export class IdentityFile {
     return this.#saving;
   }
 
-  /** Writes one slot. The identity may differ from the saved one only in its extent. It is dropped if the disk is full. */
+  /** Writes one slot. The identity may differ from the saved one only in its extent and its sightings. It is dropped if the disk is full. */
   amend(identity: Identity, failed: (error: DiskError) => void): void {
     invariant(this.#file !== null && !this.#saving, 'identity file state', 'cannot amend an unsaved identity');
     if (this.#failure) return;

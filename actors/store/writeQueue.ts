@@ -26,7 +26,6 @@ type QueuedWrite =
   | { readonly kind: 'promise'; readonly epoch: Epoch; readonly to: Incarnation | null; readonly orderedAt: number }
   | { readonly kind: 'roster'; readonly founding: Founding }
   | { readonly kind: 'voters'; readonly voters: Roster }
-  | { readonly kind: 'sightings'; readonly sightings: readonly Sighting[]; readonly isNewBoot: boolean }
   | { readonly kind: 'damage' }
   | { readonly kind: 'olderCopy'; readonly witness: NodeId; readonly boot: number }
   | { readonly kind: 'format'; readonly format: number }
@@ -44,6 +43,8 @@ export class WriteQueue implements ExtentKeeper {
   /** `commit` is the latest known commit index. `markedCommit` is the latest one recorded in a frame or marker on disk. */
   commit: Index;
   markedCommit: Index;
+  /** Whether the identity has sightings of other disks that have not been saved with an extent yet. */
+  hasNewSightings = false;
   readonly #queue: QueuedWrite[] = [];
   #promised: Epoch;
   #format: number;
@@ -104,6 +105,11 @@ export class WriteQueue implements ExtentKeeper {
     return true;
   }
 
+  noteSightings(sightings: readonly Sighting[]): void {
+    this.identity = { ...this.identity, sightings };
+    this.hasNewSightings = true;
+  }
+
   get extent(): Extent | undefined {
     return this.identity.extent;
   }
@@ -112,13 +118,15 @@ export class WriteQueue implements ExtentKeeper {
     const saved = this.identity.extent;
     return saved?.segment === segment && saved.offset < offset;
   }
-  /** Saves the extent in the background, in one slot. No save may be in flight. */
-  amendExtent(extent: Extent, failed: (error: DiskError) => void): void {
-    this.identity = { ...this.identity, extent };
+  /** Saves the sightings in the background, in one slot, and this extent if it is newer. No save may be in flight. */
+  amend(extent: Extent, failed: (error: DiskError) => void): void {
+    if (this.extendsSaved(extent)) this.identity = { ...this.identity, extent };
+    this.hasNewSightings = false;
     this.identityFile.amend(this.identity, failed);
   }
   saveExtent(extent: Extent, done: (error: DiskError | null) => void): void {
     this.identity = { ...this.identity, extent };
+    this.hasNewSightings = false;
     this.identityFile.save(this.identity, (outcome) => done(outcome.kind === 'failed' ? outcome.error : null));
   }
 
@@ -167,9 +175,6 @@ export class WriteQueue implements ExtentKeeper {
       case 'damage':
         this.identity = { ...identity, damaged: true };
         return true;
-      case 'sightings':
-        this.identity = { ...identity, sightings: order.sightings };
-        return order.isNewBoot;
       case 'olderCopy': {
         const boot = Math.max(identity.boot, order.boot) + skippedBoots;
         this.identity = { ...identity, damaged: true, boot, earlierBoots: [] };

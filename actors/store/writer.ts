@@ -148,8 +148,8 @@ export class Writer {
         queue.addSave({ kind: 'damage' });
         return this.#next();
       case 'disks.sighted':
-        queue.addSave({ kind: 'sightings', sightings: event.sightings, isNewBoot: event.isNewBoot });
-        return this.#next();
+        queue.noteSightings(event.sightings);
+        return this.#extent.saveSoon();
       case 'copy.found':
         queue.addSave({ kind: 'olderCopy', witness: event.witness, boot: event.boot });
         return this.#next();
@@ -441,7 +441,6 @@ export class Writer {
         return tell(this.#scope, 'formation', { type: 'roster.persisted' });
       case 'format':
       case 'voters':
-      case 'sightings':
         return;
       case 'olderCopy':
         return this.#fail(

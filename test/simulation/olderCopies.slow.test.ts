@@ -13,7 +13,7 @@ const laterLives: Readonly<Record<string, (scenario: Scenario) => void>> = {
   'has restarted since': (scenario) => {
     scenario.cluster.kill(1);
     scenario.cluster.start(1);
-    scenario.run(2_000);
+    scenario.run(3_000);
   },
   'has only gone on writing': (scenario) => {
     for (let i = 0; i < 10; i++) {

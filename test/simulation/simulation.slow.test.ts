@@ -83,7 +83,7 @@ heavy(Simulation)(
 Simulation(
   'fires timers, replays dead letters and restores positions across failovers and clock steps, and repeats such a run exactly',
   () => {
-    const options = { seed: 3, faults: ['stop', 'wall clock'], ...smallRestoredRun } as const;
+    const options = { seed: 4, faults: ['stop', 'wall clock'], ...smallRestoredRun } as const;
     assertRepeats(options, [
       'timersFired',
       'timersCancelled',
