@@ -89,6 +89,7 @@ AutoVote('a removed disk stays out until an operator adds it, even if the log no
   for (const id of [4, 5]) add(scenario, id);
   scenario.run(6000);
   cluster.kill(4);
+  scenario.run(500); // Node 4 may have been the leader, and a new one must first hear from its followers.
   setVoters([1, 2, 3]);
   scenario.run(1000);
   cluster.kill(5);

@@ -76,7 +76,7 @@ for (const [when, happens] of Object.entries(faults))
   });
 
 Streams('switches to the other follower within milliseconds when the quick one falls silent', () => {
-  const { scenario, quick } = aStream(1, 3);
+  const { scenario, quick } = aStream(2, 3);
   const since = scenario.now;
   scenario.cluster.network.isolate(quick);
   stream(scenario, 3, 200);
