@@ -92,10 +92,12 @@ export function whileDeclaring<R>(
   // The program may end as soon as its call has.
   return write().then(async (result) => {
     // An outage that the write has outlasted must not cost its job the limits.
-    if (await lacksLimits)
-      await declare(context, withOneDeadline(source, { signal: options.signal, timeoutMs: firstTryMs })).catch(
-        () => {},
-      );
+    try {
+      if (await lacksLimits)
+        await declare(context, withOneDeadline(source, { signal: options.signal, timeoutMs: firstTryMs }));
+    } catch {
+      // The job has been added, even if the client has been closed meanwhile.
+    }
     return result;
   });
 }
