@@ -1,8 +1,10 @@
 /** Workflows of a generated machine, whose second release adds an action to every state (L16). Some are lost and restored. */
+
 import { isDeepStrictEqual } from 'node:util';
 import { LogError } from '../../../client/common/errors.ts';
 import { RetryLater } from '../../../client/common/handlerErrors.ts';
 import type { Consumer, Envelope } from '../../../client/types.ts';
+import { taskStreamOf, taskTtlSeconds } from '../../../client/workflows/dispatch.ts';
 import { foldWith } from '../../../client/workflows/fold.ts';
 import { History } from '../../../client/workflows/history.ts';
 import { runMark, withoutNonce } from '../../../client/workflows/instance.ts';
@@ -136,7 +138,12 @@ export class GeneratedWorkflows {
         expected: '-1',
         keep: true,
       };
-      const queued = tasks.map(({ key }) => ({ stream: `tasks/${name}/${id}/${key}`, values: [null] }));
+      const queued = tasks.map(({ key }) => ({
+        stream: taskStreamOf(`${name}/${id}`, key),
+        values: [null],
+        keep: true,
+        ttlSeconds: taskTtlSeconds,
+      }));
       seen.restoredAt = Infinity;
       seen.states.clear();
       for (let isRestored = false; !isRestored;) {
