@@ -61,13 +61,13 @@ export class LamportClock {
     switch (event.type) {
       case 'frame.send':
         if (!quiet.has(event.frame.kind)) this.#time++;
-        if (this.#trace.isOn) this.#trace.sent(event.peer, event.frame, this.#time);
+        this.#trace.sent(event.peer, event.frame, this.#time);
         tellWire(this.#scope, event.peer, { type: 'frame.out', frame: event.frame, lamport: this.#time });
         return;
       case 'frame.received':
         this.#time =
           Math.max(this.#time, Math.min(event.lamport, maxPeerLamport)) + (quiet.has(event.frame.kind) ? 0 : 1);
-        if (this.#trace.isOn) this.#trace.received(event.peer, event.frame, event.lamport, this.#time);
+        this.#trace.received(event.peer, event.frame, event.lamport, this.#time);
         deliver(this.#scope, event);
         return;
       case 'batch.extended':

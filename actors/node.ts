@@ -371,7 +371,12 @@ export const nodeMachine = setup({
 export function createNode(options: NodeOptions): Node {
   const agreedClock = new AgreedClock(options.ports.clock, options.ports.wallClock);
   const timedDisk = new TimedDisk(options.ports.disk, options.ports.clock);
-  const record = makeRecord(options.nodeId, { ...options.ports, wallClock: agreedClock }, () => look.standing);
+  const record = makeRecord(
+    options.nodeId,
+    { ...options.ports, wallClock: agreedClock },
+    () => look.standing,
+    options.showsActors,
+  );
   const settings: Settings = {
     priority: 0,
     timing: defaultTiming,

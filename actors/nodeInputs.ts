@@ -51,13 +51,15 @@ export interface NodeOptions {
   readonly foundingFormat?: number;
   /** Why this node must not found a cluster. It may still join one. */
   readonly objectionToFounding?: string | null;
+  /** Whether the dashboard shows the actors, whose events are then counted from the start. */
+  readonly showsActors?: boolean;
   /** Called once if the node cannot continue. It must end the process. */
   readonly failed?: (reason: string) => void;
   /** Called for every event that is delivered to an actor. */
   readonly onEvent?: (target: string, event: EventObject) => void;
 }
 
-export type Settings = Required<Omit<NodeOptions, 'failed' | 'onEvent'>> & {
+export type Settings = Required<Omit<NodeOptions, 'failed' | 'onEvent' | 'showsActors'>> & {
   readonly record: NodeRecord;
   readonly agreedClock: AgreedClock;
   readonly diskTimes: DiskTimes;
@@ -90,6 +92,7 @@ export const metricsInput = (context: NodeContext) => ({
   self: context.nodeId,
   clock: context.ports.clock,
   log: context.ports.log,
+  trace: context.record.trace,
   violations: recoveredOf(context).violations,
   configuration: committedIn(logOf(context)),
 });

@@ -188,6 +188,14 @@ export interface TraceEvent {
   readonly violation?: boolean;
 }
 
+/** Whether an event is about an election or a fault. Other traffic must not displace it. */
+export const isRare = ({ group, violation }: TraceEvent): boolean =>
+  (group !== 'replication' && group !== 'client') || violation === true;
+
+/** Sorts the events of one boot, and drops those that were repeated. */
+export const inOrder = (events: readonly TraceEvent[]): TraceEvent[] =>
+  events.toSorted((a, b) => a.seq - b.seq).filter(({ seq }, at, sorted) => seq !== sorted[at - 1]?.seq);
+
 export interface ActorView {
   /** The actor's system id, such as `election` or `link:2`. */
   readonly id: string;
@@ -200,13 +208,13 @@ export interface ActorView {
   readonly perSecond: number;
   /** Up to 8 of the most recent kinds of events, each listed once, newest last. */
   readonly last: readonly (Repeated & { readonly event: string; readonly from: string | null })[];
-  /** A statechart's most recent transitions between leaf states since watching began, newest last. */
+  /** A statechart's most recent transitions between leaf states, newest last. */
   readonly changes?: readonly (Repeated & { readonly event: string; readonly from: string; readonly to: string })[];
 }
 interface Repeated {
   /** When it last happened. */
   readonly wallMs: number;
-  /** How often it has happened since watching began. */
+  /** How often it has happened since counting began. */
   readonly times: number;
   /** The value of `events` when it last happened, which orders the entries of both lists. */
   readonly number: number;

@@ -4,14 +4,7 @@ import { log } from './log.ts';
 import { shortened } from './messages/rowWindow.ts';
 import { logSource } from './messages/source.ts';
 
-/** Enough to fill the table. Each message may have a megabyte. */
-const maxRows = 20;
-
 export async function readNewest(count: number): Promise<readonly MessageView[]> {
-  const { rows } = await logSource(log.session()).before(
-    Infinity,
-    Math.min(count, maxRows),
-    new AbortController().signal,
-  );
+  const { rows } = await logSource(log.session()).before(Infinity, count, new AbortController().signal);
   return rows.map((row) => shortened(row) as MessageView);
 }

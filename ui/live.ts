@@ -4,7 +4,7 @@
  * Feed messages are applied in one batch per animation frame. A hidden page gets no frames, so it applies them as they arrive.
  */
 
-import { batch, computed, effect, signal } from '@preact/signals';
+import { batch, computed, effect, signal, untracked } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type { ToClient, Want } from '../api/live/protocol.ts';
 import { checkSession } from './access.ts';
@@ -31,7 +31,7 @@ type Wish = Omit<Want, 'type' | 'messages'>;
 const defaultSubscription: Wish = { trace: false, actors: false, oneOf: 1, everyMs: 200 };
 const wish = signal(defaultSubscription);
 const isHidden = signal(document.hidden);
-const showsMessages = computed(() => route.value === 'overview');
+const showsMessages = computed(() => route.value === 'overview' && !isHidden.value);
 
 const facts = computed<Facts>(() => ({
   self: state.hello.value?.node ?? 0,
@@ -201,19 +201,24 @@ export const feed = new Feed(
   },
 );
 
+/** Enough to fill the table. Each message may have a megabyte. */
+const backlogRows = 20;
 const loadBacklog = () => import('./backlog.ts').catch(notePartMissing);
 
-/** Fetches the messages that were committed before the page subscribed, or while it was disconnected or not showing them. */
+/** Fetches the messages that were committed before the page subscribed, or while it was disconnected, hidden or not showing them. */
 async function catchUp(): Promise<void> {
   const lastId = own.value?.view?.status.lastId ?? 0;
-  const shownId = state.messages.rows.at(-1)?.id ?? 0;
-  if (lastId <= shownId) return;
-  // Stop short of the archive, so that the first view does not depend on it.
-  const knownId = Math.max(shownId, state.cluster.value?.firstId ?? 0);
+  const shownIds = new Set(state.messages.rows.map(({ id }) => id));
+  // Newer messages may have arrived since, so look for the oldest gap and not only at the end.
+  let knownId = Math.max(0, lastId - backlogRows, (state.cluster.value?.firstId ?? 1) - 1);
+  while (shownIds.has(knownId + 1)) knownId++;
+  if (lastId <= knownId) return;
   const backlog = await loadBacklog();
   if (!backlog) return;
   try {
-    state.addMessages(await backlog.readNewest(Math.max(1, lastId - knownId)));
+    // Stop short of the archive, so that the first view does not depend on it.
+    const count = lastId - Math.max(knownId, state.cluster.value?.firstId ?? 0);
+    state.addMessages(await backlog.readNewest(Math.max(1, count)));
   } catch {
     setTimeout(() => isLive.peek() && showsMessages.peek() && catchUp(), 2000);
   }
@@ -235,7 +240,7 @@ export function startFeed(): void {
   });
   effect(() => {
     if (!showsMessages.value) return;
-    if (state.hello.peek() !== null) owe();
+    if (state.hello.peek() !== null) untracked(owe);
     else void loadBacklog(); // This loads while the feed connects.
   });
   const beat = (): void => {

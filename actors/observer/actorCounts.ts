@@ -1,7 +1,8 @@
 /**
  * Counts the events that each actor receives and the state changes that they cause. It hooks into event delivery.
  *
- * - It counts only while a watcher wants it, and starts from zero each time.
+ * - A node whose dashboard shows actors always counts, so that the page opens with what has happened before. Any other node
+ *   counts only while a peer's watcher wants it, and starts from zero each time.
  * - It keeps only the names of events, never their payloads.
  */
 
@@ -26,17 +27,21 @@ export type Counted = Pick<ActorView, 'events' | 'perSecond' | 'last' | 'changes
 
 export class ActorCounts implements Tap {
   readonly #wallClock: WallClock;
+  readonly #countsAlways: boolean;
   readonly #counts = new Map<string, Count>();
   #windowAt = 0;
   /** The longest queue seen in the current window and in the previous one. */
   #waiting = [0, 0];
   delivered: Tap['delivered'] = null;
 
-  constructor(wallClock: WallClock) {
+  constructor(wallClock: WallClock, countsAlways = false) {
     this.#wallClock = wallClock;
+    this.#countsAlways = countsAlways;
+    this.want(false, 0);
   }
 
-  want(wanted: boolean, now: number): void {
+  want(isWatched: boolean, now: number): void {
+    const wanted = isWatched || this.#countsAlways;
     if (wanted === (this.delivered !== null)) return;
     this.#counts.clear();
     this.#waiting = [0, 0];

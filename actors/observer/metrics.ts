@@ -19,12 +19,14 @@ import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.
 import { Wake } from '../runtime/wake.ts';
 import { ChangeLines } from './changeLines.ts';
 import { SlowDisk } from './slowDisk.ts';
+import type { Trace } from './trace.ts';
 import { Traffic } from './traffic.ts';
 
 export interface MetricsInput {
   readonly self: NodeId;
   readonly clock: Clock;
   readonly log: LogLines;
+  readonly trace: Pick<Trace, 'committed'>;
   /** Causality violations that were found during log recovery. */
   readonly violations: readonly Violation[];
   /** The committed configuration. */
@@ -124,6 +126,7 @@ export class Metrics {
         if (event.batch.baseLamport <= event.previousLamport) this.#violation(event.batch, event.previousLamport);
         return;
       case 'commit.advanced':
+        this.#input.trace.committed(event.batches);
         return this.#commit(event);
       case 'backlog.found':
         this.#backlogEnd = event.end;

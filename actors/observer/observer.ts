@@ -4,13 +4,13 @@
  *   watchers on this node --views.wanted--> observer --WATCH, once a second--> peers
  *                         <----- views -----         <---VIEW, every 100 ms---
  *
- * - Without watchers, nothing is counted, sampled or traced, no timer runs, and no frame is sent. A peer's WATCH expires after
- *   `watchMs`.
+ * - Without watchers, no view is built, no timer runs, and no frame is sent. A peer's WATCH expires after `watchMs`.
  * - Watching must not slow down replication. A view is skipped if the connection has a backlog, and a distant or busy peer gets
  *   only about one view per round trip.
  * - A peer's view is only ever displayed, and only if it is well-formed and describes that peer.
  * - A new watcher gets the full event history. Later views hold the events since then, and the full history is repeated every
  *   `fullHistoryEveryMs` for watchers that missed a view.
+ * - A new watcher of the trace first gets the events that each node remembers.
  */
 
 import type { NodeId } from '../../protocol/epoch.ts';
@@ -96,15 +96,13 @@ export class Observer {
   readonly #peerViews = new PeerViews();
   readonly #sample = new MessageSample();
   readonly #recall: Recall;
-  readonly #committed = (_: unknown, batches: readonly Batch[]): void => {
-    const { trace } = this.#input.record;
-    this.#sample.add(batches);
-    if (trace.isOn) trace.committed(batches, this.#look.standing);
-  };
+  readonly #committed = (_: unknown, batches: readonly Batch[]): void => this.#sample.add(batches);
   /** The read actor whose commits we are subscribed to, if any. It does not exist until the log is recovered. */
   #sessions: unknown;
   #seq = 0;
   #askAt = 0;
+  /** Whether a viewer has asked for the trace since the last WATCH. */
+  #hasNewTracer = false;
   /** When the full event history is due next, and how many events there were when it was last sent. */
   #wholeAt = 0;
   #wholeUntil = 0;
@@ -130,6 +128,9 @@ export class Observer {
   get isWatched(): boolean {
     return this.#viewers.size + this.#askers.size > 0;
   }
+  get #wanted(): Wanted | null {
+    return unionOf([...this.#viewers.values(), ...this.#askers.values().map((asker) => asker.wanted)]);
+  }
 
   receive(event: ObserverEvent): void {
     const now = this.#input.ports.clock.now();
@@ -138,14 +139,20 @@ export class Observer {
         this.#viewers.set(event.viewer, withinBounds(event.wanted));
         this.#askAt = now;
         this.#wholeAt = now;
+        if (event.wanted.trace) {
+          this.#hasNewTracer = true;
+          this.#input.record.trace.repeat();
+        }
         return this.#begin(now);
       case 'views.unwanted':
         this.#viewers.delete(event.viewer);
         return this.#record(now);
       case 'watch.received': {
-        const nextAt = this.#askers.get(event.peer)?.nextAt ?? now;
-        if (!this.#askers.has(event.peer)) this.#wholeAt = now;
-        this.#askers.set(event.peer, { wanted: event.frame.wanted, until: now + watchMs, nextAt });
+        const { wanted } = event.frame;
+        const before = this.#askers.get(event.peer);
+        if (!before) this.#wholeAt = now;
+        if (wanted.trace && !before?.wanted.trace) this.#input.record.trace.repeat();
+        this.#askers.set(event.peer, { wanted, until: now + watchMs, nextAt: before?.nextAt ?? now });
         return this.#begin(now);
       }
       case 'view.received':
@@ -180,7 +187,7 @@ export class Observer {
   /** Switches each kind of recording on or off, according to what the watchers want. */
   #record(now: number): void {
     const { trace, counts } = this.#input.record;
-    const wanted = unionOf([...this.#viewers.values(), ...[...this.#askers.values()].map((asker) => asker.wanted)]);
+    const wanted = this.#wanted;
     const oneOf = wanted?.trace ? wanted.oneOf : null;
     trace.want(oneOf);
     counts.want(wanted?.actors ?? false, now);
@@ -222,8 +229,12 @@ export class Observer {
     if (now < this.#askAt || !wanted) return;
     this.#askAt = now + askEveryMs;
     const oneOf = wanted.trace ? wanted.oneOf : 1;
-    for (const peer of this.#look.peers)
-      if (this.#isUp(peer)) send(this.#scope, peer, { kind: 'watch', wanted: { ...wanted, oneOf } });
+    for (const peer of this.#look.peers.filter((peer) => this.#isUp(peer))) {
+      // A peer repeats its trace only for a new subscription, and our previous one may not have expired yet.
+      if (this.#hasNewTracer) send(this.#scope, peer, { kind: 'watch', wanted: { ...wanted, oneOf, trace: false } });
+      send(this.#scope, peer, { kind: 'watch', wanted: { ...wanted, oneOf } });
+    }
+    this.#hasNewTracer = false;
   }
   #isUp(peer: NodeId): boolean {
     return this.#look.chart(`link:${peer}`)?.matches({ connected: 'up' }) ?? false;
@@ -265,7 +276,7 @@ export class Observer {
       story: this.#eventsToSend(now),
       messages: this.#sample.take(),
       ...(trace.isOn && { trace: trace.take() }),
-      ...(counts.delivered && { actors: actorViews(look, counts) }),
+      ...(this.#wanted?.actors && { actors: actorViews(look, counts) }),
     };
   }
 

@@ -15,11 +15,9 @@ export interface NodeRecord {
   readonly counts: ActorCounts;
 }
 
-export function makeRecord(self: NodeId, ports: Ports, standing: () => Standing): NodeRecord {
-  const trace = new Trace(self, ports.wallClock);
-  const history = new EventHistory(self, ports.wallClock, standing, (view, group) => {
-    if (trace.isOn) trace.noteEvent(view, group);
-  });
+export function makeRecord(self: NodeId, ports: Ports, standing: () => Standing, showsActors = false): NodeRecord {
+  const trace = new Trace(self, ports.wallClock, standing);
+  const history = new EventHistory(self, ports.wallClock, standing, (view, group) => trace.noteEvent(view, group));
   const log = new LogTap(ports.log, (event, message, fields) => history.note(event, message, fields));
-  return { log, history, trace, counts: new ActorCounts(ports.wallClock) };
+  return { log, history, trace, counts: new ActorCounts(ports.wallClock, showsActors) };
 }

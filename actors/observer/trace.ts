@@ -6,13 +6,14 @@
  * - Frames that carry client traffic are sampled at one in `oneOf`. The choice depends on the Lamport time of the send, so both
  *   ends keep the same frames. Commits are sampled by the Lamport times of their batches.
  * - All other events are kept, and take precedence when a view cannot hold everything.
- * - Callers check `isOn` first, so none of this runs while tracing is off.
+ * - With or without watchers, it remembers the newest events, the last election and the last message, and `repeat` reports them
+ *   to a watcher that comes later.
  */
 
 import type { Lamport, NodeId } from '../../protocol/epoch.ts';
 import type { Batch } from '../../protocol/formats/batch.ts';
 import type { Frame, FrameKind } from '../../protocol/formats/frames.ts';
-import { type EventView, maxTraceEvents, type TraceEvent } from '../observation.ts';
+import { type EventView, inOrder, isRare, maxTraceEvents, type TraceEvent } from '../observation.ts';
 import type { WallClock } from '../ports.ts';
 import type { Standing } from './eventHistory.ts';
 import { HashSample } from './thinned.ts';
@@ -59,9 +60,17 @@ const groups: Readonly<Record<FrameKind, { readonly group: Group; readonly sampl
 
 const maxWaiting = 4000;
 
+/** How many events are remembered. Together they fit in one view. */
+const rememberedNewest = 80;
+const rememberedRare = 60;
+/** This many events before and after the last commit of a message are remembered too, because reads would soon displace them. */
+const rememberedAroundCommit = 20;
+
 export class Trace {
   readonly #self: NodeId;
   readonly #wallClock: WallClock;
+  readonly #standing: () => Standing;
+  /** Whether a watcher wants the events. */
   isOn = false;
   #oneOf = 1;
   #seq = 0;
@@ -70,17 +79,26 @@ export class Trace {
   #offered = 0;
   /** Events that are never sampled, such as elections, faults and catch-up. */
   #rare: TraceEvent[] = [];
+  #remembered: TraceEvent[] = [];
+  #lastCommitSeq = 0;
 
-  constructor(self: NodeId, wallClock: WallClock) {
+  constructor(self: NodeId, wallClock: WallClock, standing: () => Standing) {
     this.#self = self;
     this.#wallClock = wallClock;
+    this.#standing = standing;
   }
 
-  /** Starts tracing with a sampling rate of one in `oneOf`. Null stops it. */
+  /** Starts reporting with a sampling rate of one in `oneOf`. Null stops it. */
   want(oneOf: number | null): void {
     if (oneOf === null) this.take();
     this.isOn = oneOf !== null;
     this.#oneOf = oneOf ?? 1;
+  }
+
+  /** Adds the remembered events to the next view. Watchers that already have one of them recognize it by its number. */
+  repeat(): void {
+    this.#forgetOld();
+    this.#rare = [...new Set([...this.#remembered, ...this.#rare])];
   }
 
   sent(peer: NodeId, frame: Frame, lamport: Lamport): void {
@@ -102,18 +120,19 @@ export class Trace {
     });
   }
   /** Records a commit. Its epoch identifies the leader, since a follower may commit before the leader does (R8a). */
-  committed(batches: readonly Batch[], { lamport, epoch }: Standing): void {
+  committed(batches: readonly Batch[]): void {
     const written = batches.filter(({ messageCount }) => messageCount > 0);
     const [first, last] = [written[0], written.at(-1)];
     if (first === undefined || last === undefined) return;
     const seq = ++this.#seq;
     const sampled = written.find(({ endLamport }) => endLamport % this.#oneOf === 0);
     if (sampled === undefined) return;
+    this.#lastCommitSeq = seq;
+    const { lamport, epoch } = this.#standing();
     const ids = [first.firstId, last.nextId - 1] as const;
     const wallMs = this.#wallClock.now();
     const event = { seq, lamport, wallMs, kind: 'local', what: 'commits', group: 'replication', ids, epoch } as const;
-    this.#offered++;
-    this.#frequent.add(sampled.endLamport, event);
+    this.#offer(sampled.endLamport, event);
   }
 
   #note(kind: 'send' | 'receive', peer: NodeId, what: Frame, frame: string, sentAt: Lamport, lamport: Lamport): void {
@@ -132,16 +151,38 @@ export class Trace {
       peer,
       ...detailsOf(what, sentAt),
     };
-    if (!about.sampled) return this.#keep(event);
+    if (about.sampled) this.#offer(sentAt, event);
+    else this.#keep(event);
+  }
+
+  #offer(sampledBy: Lamport, event: TraceEvent): void {
+    this.#remember(event);
+    if (!this.isOn) return;
     this.#offered++;
-    this.#frequent.add(sentAt, event);
+    this.#frequent.add(sampledBy, event);
   }
 
   #keep(event: TraceEvent): void {
+    this.#remember(event);
+    if (!this.isOn) return;
     this.#rare.push(event);
     if (this.#rare.length <= maxWaiting) return;
     this.#rare.shift();
     this.#dropped++;
+  }
+
+  #remember(event: TraceEvent): void {
+    if (this.#remembered.push(event) > 2 * maxTraceEvents) this.#forgetOld();
+  }
+
+  #forgetOld(): void {
+    const rare = new Set(this.#remembered.filter(isRare).slice(-rememberedRare));
+    this.#remembered = this.#remembered.filter(
+      (event, at, all) =>
+        at >= all.length - rememberedNewest ||
+        Math.abs(event.seq - this.#lastCommitSeq) <= rememberedAroundCommit ||
+        rare.has(event),
+    );
   }
 
   /** Returns the new events in order, as many as fit in a view. */
@@ -152,7 +193,7 @@ export class Trace {
     const dropped = this.#dropped + this.#offered - shown.length;
     this.#dropped = 0;
     this.#offered = 0;
-    return { oneOf: this.#oneOf, dropped, events: [...rare, ...shown].sort((a, b) => a.seq - b.seq) };
+    return { oneOf: this.#oneOf, dropped, events: inOrder([...rare, ...shown]) };
   }
 }
 

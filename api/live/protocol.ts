@@ -10,6 +10,8 @@
  * All nodes have the same log, so a peer's view contains only violations and messages that this node does not have yet. A page
  * that shows no messages opts out of them, but still receives violations.
  *
+ * A subscription to the trace starts with the events that each node remembers, so an event may arrive more than once.
+ *
  * The client sends `want` whenever what it shows changes. A hidden page subscribes to nothing.
  */
 import type { ChartView, EventView, NodeView, Wanted } from '../../actors/observation.ts';

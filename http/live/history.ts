@@ -4,7 +4,14 @@
  * The chart points (seven numbers a second, for ten minutes) are always recorded. Everything else comes from views, so it is only
  * recorded while there are viewers.
  */
-import type { EventView, MessageView, NodeView, TraceEvent } from '../../actors/observation.ts';
+import {
+  type EventView,
+  inOrder,
+  isRare,
+  type MessageView,
+  type NodeView,
+  type TraceEvent,
+} from '../../actors/observation.ts';
 import { isViolation, newest, rareFirst } from '../../api/live/newest.ts';
 import { packedMessages } from '../../api/live/packedMessages.ts';
 import { packed } from '../../api/live/packedTrace.ts';
@@ -92,9 +99,7 @@ export const newestEvents = (
   max: number,
   before: readonly TraceEvent[],
   more: readonly TraceEvent[],
-): readonly TraceEvent[] => rareFirst(max, max / 2, [...before, ...more], isRare);
-const isRare = ({ group, violation }: TraceEvent): boolean =>
-  (group !== 'replication' && group !== 'client') || violation === true;
+): readonly TraceEvent[] => rareFirst(max, max / 2, inOrder([...before, ...more]), isRare);
 
 /** A node may report two events at the same time, but never two identical ones. */
 const keyOf = ({ wallMs, lamport, event, words }: EventView): string => `${wallMs} ${lamport} ${event} ${words}`;

@@ -1,5 +1,5 @@
 /** Merges consecutive views of one node, for a viewer that receives them less often than they are produced. Pure. */
-import { maxNodeEvents, maxShownMessages, maxTraceEvents, type NodeView } from '../../actors/observation.ts';
+import { inOrder, maxNodeEvents, maxShownMessages, maxTraceEvents, type NodeView } from '../../actors/observation.ts';
 import { isViolation, newest, rareFirst } from '../../api/live/newest.ts';
 import { newestEvents } from './history.ts';
 
@@ -25,6 +25,6 @@ type Trace = NonNullable<NodeView['trace']>;
 function mergeTraces(earlier: Trace | undefined, later: Trace): Trace {
   if (earlier === undefined) return later;
   const events = newestEvents(maxTraceEvents, earlier.events, later.events);
-  const lost = earlier.events.length + later.events.length - events.length;
+  const lost = inOrder([...earlier.events, ...later.events]).length - events.length;
   return { oneOf: later.oneOf, dropped: earlier.dropped + later.dropped + lost, events };
 }

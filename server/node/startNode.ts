@@ -225,6 +225,7 @@ export async function startNode(
     memory: config.memory,
     compacts: config.compaction ?? true,
     autoVote: config.autoVote,
+    showsActors: config.inspect !== 'off',
     objectionToFounding,
     ...(on.failed && { failed }),
     past: historyResponder(incidentHistory),

@@ -13,7 +13,7 @@ const Clock = suite('Lamport clock');
 
 function aClock(lamport = 0): { clock: LamportClock; ear: EventRecorder } {
   const { scope, ear } = aScope();
-  const trace = new Trace(1, { now: () => 0 });
+  const trace = new Trace(1, { now: () => 0 }, () => ({ lamport: 0, epoch: 0, leader: null }));
   return { clock: new LamportClock({ lamport, trace }, scope), ear };
 }
 const probe: Frame = { kind: 'probe', nonce: 1 };
@@ -111,7 +111,7 @@ Clock('routes each frame to the actor that handles it', () => {
   for (const [actor, kinds] of Object.entries(expected)) {
     for (const kind of kinds) {
       const { clock, ear } = aClock();
-      receiveIt(clock, { kind } as Frame, 1);
+      receiveIt(clock, { kind, results: [] } as Frame, 1);
       assert.equal(ear.history, [`${actor}:${kind}.received`]);
     }
   }

@@ -232,6 +232,25 @@ Observation(
   },
 );
 
+Observation('a viewer that comes later sees the last election and the last message of every node', () => {
+  const scenario = Scenario.up();
+  scenario.cluster.kill(3);
+  assert.ok(scenario.cluster.runUntil(() => scenario.cluster.leader === 2, 10_000));
+  // The second viewer comes while the subscription of the first is still valid at the peer.
+  for (const id of [1, 2]) {
+    scenario.written(1);
+    scenario.run(500);
+    const person = new Viewer(scenario, 1, everything);
+    scenario.run(500);
+    person.watching.end();
+    for (const node of [1, 2]) {
+      const trace = person.trace(node);
+      assert.ok(trace.some(({ what, peer }) => what === 'promise' && peer === 3 - node));
+      assert.equal(trace.findLast(({ what }) => what === 'commits')?.ids, [id, id]);
+    }
+  }
+});
+
 Observation('a dead peer keeps its last view, which ages, until it restarts', () => {
   const { scenario } = aWatchedCluster();
   const person = new Viewer(scenario, 1, basic);
@@ -255,7 +274,8 @@ Observation('all traffic stops within three seconds after the last viewer leaves
   const rates = [2, 3].map((id) => ear.frames.filter(({ from, kind }) => from === id && kind === 'view').length);
   for (const rate of rates) assert.ok(rate > 40 && rate <= 50, `${rate} views in 5 s`);
   const asked = ear.frames.filter(({ from, kind }) => from === 1 && kind === 'watch').length;
-  assert.ok(asked >= 8 && asked <= 10, `${asked}`);
+  // Each peer is asked once a second, and once more at the start, so that it repeats its trace.
+  assert.ok(asked >= 10 && asked <= 12, `${asked}`);
   person.watching.end();
   person.watching.end();
   person.watching.want(everything);

@@ -281,11 +281,11 @@ Tree('lists events in the order in which they happened, even if the clock stands
   const first = ['1 door.open', '3 door.shut', '4 ring', '5 door.open', '6 knock'];
   assert.equal(listedAfter('push', 'knock', 'push', 'ring', 'push', 'knock'), first);
   assert.equal(listedAfter(), first);
-  assert.equal(listedAfter('ring'), [...first, '7 ring']);
+  assert.equal(listedAfter('ring'), ['1 door.open', '3 door.shut', '5 door.open', '6 knock', '7 ring']);
   counts.want(false, 0);
-  assert.equal(listedAfter('knock'), [...first, '7 ring', '1 knock']);
+  assert.equal(listedAfter('knock'), ['1 door.open', '3 door.shut', '5 door.open', '7 ring', '1 knock']);
   for (let i = 0; i < 200; i++) listedAfter('knock');
-  assert.equal(listedAfter().slice(0, 4), ['1 door.open', '3 door.shut', '5 door.open', '105 knock']);
+  assert.equal(listedAfter(), ['1 door.open', '3 door.shut', '5 door.open', '7 ring', '201 knock']);
 });
 
 Tree('initially selects the election, otherwise any statechart, otherwise the first actor', () => {

@@ -40,6 +40,9 @@ test('show each machine on every node, with active states highlighted and no tex
       const rest = { type: 'want', trace: false, oneOf: 1, everyMs: 250, messages: false };
       assert.equal(feed.wants.at(-1), { ...rest, actors: true });
       const leader = page.locator('.stage');
+      assert.match(await leader.locator('.node-choice [aria-pressed=true]').innerText(), /8003/);
+      await page.getByRole('button', { name: 'node 8001 follower' }).click();
+      await page.getByRole('img', { name: 'Statechart of election at node 8001; active: follower' }).waitFor();
       assert.equal(await litStates(page), ['election.follower']);
       assert.equal(await leader.locator('.chips').allTextContents(), ['8001 8002', '8003']);
       assert.is(await leader.locator('.drawing .arrow.taken').count(), 0);

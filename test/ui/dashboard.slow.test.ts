@@ -6,6 +6,7 @@ import { all, besidesLive, onPage, rowsOf, see, showsRows, type World } from '..
 import { aCluster, aHello, aLogLine, aMessage, aView, fakeFeed, seen } from '../support/fakeFeed.ts';
 import { exampleIncidents } from '../support/incidents.ts';
 import { heavy } from '../support/seeds.ts';
+import { inWindow } from '../support/tabs.ts';
 import { until, untilTrue } from '../support/waiting.ts';
 
 const Dashboard = suite('dashboard');
@@ -49,17 +50,39 @@ test('goes through connecting, live, stale, reconnecting and live again without 
   });
 });
 
+test('fetches what it missed in a background tab, and a gap below its newest message', async () => {
+  const views = (lastId: number) => [seen(aView(8001, { status: { lastId } }))];
+  const feed = await fakeFeed(aHello({ views: views(3), history: { messages: [aMessage(1), aMessage(3)] } }));
+  feed.log = [1, 2, 3].map((id) => aLogLine(id));
+  await inWindow(async (open) => {
+    const tab = await open(`${feed.url}?lang=en`);
+    const rows = `[...document.querySelectorAll('.rows tbody .content')].map((row) => row.textContent).join()`;
+    const shows = (wanted: string) => untilTrue(wanted, async () => (await tab.evaluate(rows)) === wanted);
+    await shows('message 3,old 2,message 1');
+    feed.tick({ views: views(3) });
+    await open('about:blank');
+    await untilTrue('the tab to unsubscribe', () => feed.wants.at(-1)?.everyMs === 0);
+    assert.is(await tab.evaluate('document.visibilityState'), 'hidden');
+    feed.log = [aLogLine(4)];
+    await tab.bringToFront();
+    await untilTrue('the tab to subscribe again', () => feed.wants.at(-1)?.everyMs === 200);
+    feed.tick({ views: views(4) });
+    await shows('old 4,message 3,old 2,message 1');
+  }).finally(() => feed.close());
+});
+
 heavy(test)('fetches the backlog once on opening, and again after a reconnect', async () => {
   const views = (lastId: number) => [seen(aView(8001, { status: { lastId } }))];
   const feed = await fakeFeed(aHello({ views: views(250) }));
   feed.isSilent = true;
-  feed.log = [aLogLine(249), aLogLine(250)];
+  feed.log = Array.from({ length: 20 }, (_, i) => aLogLine(231 + i));
   await onPage(feed, async ({ page, faults }) => {
-    await showsRows(page, ['old 250', 'old 249']);
+    await see(page, 'old 250');
     feed.hello = aHello({ views: views(252) });
     feed.log = [aLogLine(251), aLogLine(252)];
     feed.drop();
-    await showsRows(page, ['old 252', 'old 251', 'old 250', 'old 249']);
+    await see(page, 'old 252');
+    assert.equal((await rowsOf(page)).slice(0, 4), ['old 252', 'old 251', 'old 250', 'old 249']);
     // The feed does not report messages committed between the hello and the first view, so the page must fetch them.
     // A view from a node that is still reading its log does not count, because it has no messages yet.
     feed.tick({ views: [seen(aView(8001, { status: { role: 'starting', lastId: 0 } }))] });

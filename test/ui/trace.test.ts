@@ -48,6 +48,18 @@ Recording('keeps events once and in order, even when a hello repeats them', () =
   assert.not.ok(record.note(told(1, [4])));
 });
 
+Recording('is complete only once the events that a node remembers have filled its gaps', () => {
+  const record = new TraceRecord();
+  const isCompleteWith = (...seqs: readonly number[]): boolean => {
+    record.note(told(1, seqs));
+    return new CausalGraph(record.lanes()).isComplete;
+  };
+  assert.equal([isCompleteWith(4, 5), isCompleteWith(1, 2, 4), isCompleteWith(2, 3, 6)], [false, false, true]);
+  const fromDeadNode: TraceEvent = { ...plain(7), kind: 'receive', frame: '2>1:3', peer: 2 };
+  record.note(told(1, [], { events: [fromDeadNode] }));
+  assert.is(isCompleteWith(), false);
+});
+
 Recording('marks possible holes: a sequence jump, a missed view, dropped events, a change of sampling', () => {
   const record = new TraceRecord();
   record.note(told(1, [1, 2, 3], { viewSeq: 1 }));

@@ -5,7 +5,7 @@ import type { ActorView, ChartView } from '../../actors/observation.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
 import { place } from '../address.ts';
 import { isHeard } from '../cluster.ts';
-import { members, state, useSubscription } from '../live.ts';
+import { knownLeader, members, state, useSubscription } from '../live.ts';
 import { format, wordsOf } from '../preferences.ts';
 import { Chart } from './chart.tsx';
 import { drawingOf, type Layouts, pathsOf, wayOf } from './drawing.ts';
@@ -24,7 +24,7 @@ const rows = computed(() =>
   treeOf(views.value, chartNamer(state.hello.value?.charts ?? [], state.hello.value?.chartOf ?? {})),
 );
 const nodes = computed(() => members.value.map(({ node }) => node));
-/** The node whose events are listed. It is the serving node until the user picks another. */
+/** The node whose events are listed. Until the user picks one, it is the leader, which has been through the last election. */
 const picked = signal<NodeId | null>(null);
 /** The actor named in the URL, as in #actors/link:2, or else the default one. */
 const chosen = computed<ActorRow | undefined>(() => {
@@ -182,7 +182,7 @@ function Whole({ row, chart }: { readonly row: ActorRow; readonly chart: ChartVi
 
 function Chosen({ row, chart }: { readonly row: ActorRow; readonly chart: ChartView | null }) {
   const w = wordsOf(actorWords);
-  const node = nodes.value.find((one) => one === picked.value) ?? state.hello.value?.node ?? 0;
+  const node = nodes.value.find((one) => one === picked.value) ?? knownLeader.value ?? state.hello.value?.node ?? 0;
   const actor = row.at.get(node);
   const drawing = chart && drawingOf(chart, layouts, 'small');
   const panel = useRef<HTMLDivElement>(null);

@@ -1,11 +1,11 @@
 /**
  * Builds the list of an actor's events on one node, in the order in which the actor handled them. Pure.
  *
- * A snapshot has the last few state changes, and the last occurrence of each recent kind of event. Earlier occurrences are missing
- * from the list, and show as gaps in its numbers. Clocks decide nothing: many events share a millisecond.
+ * Like a snapshot, the list has the state changes, and only the last occurrence of each other kind of event. Otherwise heartbeats
+ * would push the last election and the last message out of sight within seconds. Clocks decide nothing: many events share a
+ * millisecond.
  */
 import type { ActorView } from '../../actors/observation.ts';
-import { rareFirst } from '../../api/live/newest.ts';
 import type { Change } from './drawing.ts';
 
 export interface Step {
@@ -24,11 +24,10 @@ export interface Sequence {
 }
 export const noSequence: Sequence = { handled: 0, steps: [] };
 
-/** When the list is full, state changes may take up half of it, so that heartbeats do not push them out. */
 const maxSteps = 100;
 
 export function withSnapshot({ handled, steps }: Sequence, { events, last, changes = [] }: ActorView): Sequence {
-  // The numbers start again when the node restarts, or nobody has watched it for a while.
+  // The numbers start again when the node restarts.
   const seen = events < handled ? 0 : handled;
   const added = new Map<string, Step>();
   const add = ({ number, wallMs, event }: Change | ActorView['last'][number], details: Partial<Step>): void => {
@@ -38,6 +37,8 @@ export function withSnapshot({ handled, steps }: Sequence, { events, last, chang
   for (const one of last) add(one, { sender: one.from });
   for (const change of changes) add(change, { change });
   const ordered = [...added.values()].sort((a, b) => a.number - b.number);
-  const kept = rareFirst(maxSteps, maxSteps / 2, [...steps, ...ordered], ({ change }) => change !== undefined);
-  return { handled: events, steps: kept };
+  const isRepeated = (old: Step): boolean =>
+    ordered.some(({ event, sender }) => event === old.event && sender === old.sender);
+  const kept = steps.filter((old) => old.change || !isRepeated(old));
+  return { handled: events, steps: [...kept, ...ordered].slice(-maxSteps) };
 }

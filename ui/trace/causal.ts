@@ -68,6 +68,15 @@ export class CausalGraph {
       this.#newestArrival.set(pair, { lamport: frame.lamport, at });
   }
 
+  /** Whether it has all events of each node since its start, and the send of every frame that arrived. */
+  get isComplete(): boolean {
+    const isUnbroken = (lane: readonly Traced[]): boolean =>
+      lane.every(({ seq }, at) => seq === 1 || seq - 1 === lane[at - 1]?.seq);
+    return (
+      [...this.#lanes.values()].every(isUnbroken) && [...this.#receives.keys()].every((frame) => this.#send.has(frame))
+    );
+  }
+
   event(id: string): Traced | undefined {
     return this.#byId.get(id);
   }

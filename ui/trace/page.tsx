@@ -2,6 +2,7 @@
 import { useSignal, useSignalEffect } from '@preact/signals';
 import type { AriaAttributes } from 'preact';
 import { spoken, useSubscription } from '../live.ts';
+import { SendBox } from '../overview/sendBox.tsx';
 import { format, wordsOf } from '../preferences.ts';
 import { Diagram, positionWords } from './diagram.tsx';
 import { maxRecorded } from './record.ts';
@@ -145,12 +146,13 @@ function Choices() {
 
 function SamplingNote() {
   const w = wordsOf(traceWords);
-  const { oneOf, dropped } = picture.value;
+  const { oneOf, dropped, graph } = picture.value;
   const count = (value: number): string => format.value.count(value);
   return (
     <p class="faint">
-      {oneOf > 1 ? <strong>{w.sampleSome(count(oneOf))}</strong> : w.sampleAll}{' '}
-      {dropped > 0 && w.dropped(count(dropped))} {w.kept(count(maxRecorded))} {axis.value === 'wall' && w.wallNote}
+      {oneOf > 1 && <strong>{w.sampleSome(count(oneOf))}</strong>}
+      {oneOf === 1 && (graph.isComplete ? w.sampleAll : w.hasGaps)} {dropped > 0 && w.dropped(count(dropped))}{' '}
+      {w.kept(count(maxRecorded))} {axis.value === 'wall' && w.wallNote}
     </p>
   );
 }
@@ -185,6 +187,7 @@ export function TracePage() {
         </p>
       </section>
       <div class="beside">
+        <SendBox />
         <ChainPanel />
         <ExportPanel />
       </div>

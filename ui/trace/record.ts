@@ -112,6 +112,7 @@ export class TraceRecord {
     this.oneOf = told.oneOf;
     this.dropped += told.dropped;
     const fresh = told.events.filter(({ seq }) => seq > lane.lastSeq);
+    this.#fillIn(lane, told);
     for (const event of fresh) this.#add(lane, told, event);
     // A view does not say where events were dropped, so there may also be a hole after its last event.
     lane.holed = told.dropped > 0 || (lane.holed && fresh.length === 0);
@@ -137,6 +138,18 @@ export class TraceRecord {
     lane.holed = false;
     this.#newestMs = Math.max(this.#newestMs, event.wallMs);
     this.#count++;
+  }
+
+  /** A node's remembered events can arrive after newer ones, if it was already reporting to another page. */
+  #fillIn(lane: Lane, { node, boot, events }: Told): void {
+    for (const event of events.filter(({ seq }) => seq <= lane.lastSeq)) {
+      const id = `${node}:${boot}:${event.seq}`;
+      const before = lane.events.findLastIndex((known) => known.boot < boot || known.seq <= event.seq);
+      if (lane.events[before]?.id === id) continue;
+      lane.events.splice(before + 1, 0, { ...event, id, node, boot, hole: true });
+      this.#count++;
+      this.version++;
+    }
   }
 
   /** When traffic stops, this triggers one more redraw after `lostAfterMs`, to show the fate of the last frames. */

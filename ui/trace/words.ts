@@ -26,6 +26,8 @@ const en = {
   oneOf: (n: string) => `1 of ${n}`,
   allShown: 'all',
   sampleAll: 'Complete: every frame that advances the Lamport clock.',
+  hasGaps:
+    'Some events are missing. While nobody watches, a node keeps only its newest events, its last message and its last election, and it loses them when it stops.',
   sampleSome: (n: string) => `Sample: 1 of ${n} message frames; all elections and faults are included.`,
   dropped: (count: string) => `The nodes dropped ${count} events.`,
   kept: (count: string) => `The newest ${count} are kept.`,
@@ -124,6 +126,8 @@ export const traceWords = dictionary(en, {
   oneOf: (n: string) => `1 de ${n}`,
   allShown: 'todas',
   sampleAll: 'Completo: todas las tramas que avanzan el reloj de Lamport.',
+  hasGaps:
+    'Faltan algunos eventos. Mientras nadie mira, un nodo solo guarda sus eventos más recientes, su último mensaje y su última elección, y los pierde al detenerse.',
   sampleSome: (n: string) => `Muestra: 1 de ${n} tramas de mensajes; se incluyen todas las elecciones y los fallos.`,
   dropped: (count: string) => `Los nodos omitieron ${count} eventos.`,
   kept: (count: string) => `Se guardan los ${count} más recientes.`,

@@ -14,7 +14,10 @@ function aMetrics(violations: readonly Violation[] = [], wantsDebug = false) {
   const clock = new VirtualClock(10_000);
   const log = aLog(wantsDebug);
   const { scope, ear } = aScope();
-  const metrics = new Metrics({ self: 1, clock, log, violations, configuration: emptyConfiguration }, scope);
+  const metrics = new Metrics(
+    { self: 1, clock, log, trace: { committed() {} }, violations, configuration: emptyConfiguration },
+    scope,
+  );
   let seen = 0;
   const advance = (ms: number): void => {
     const end = clock.now() + ms;

@@ -215,6 +215,29 @@ Recording('keeps the same frames at both ends when there are too many, and repor
   );
 });
 
+Recording('remembers the last election and the last message without viewers, however many reads follow', () => {
+  const world = new ObserverWorld();
+  const { trace } = world.record;
+  let lamport = 0;
+  const flood = (): void => {
+    for (let i = 0; i < 5000; i++) trace.sent(2, append(null), ++lamport);
+  };
+  trace.sent(2, { kind: 'probe', nonce: 1 }, ++lamport);
+  flood();
+  trace.committed(batchesOf(1));
+  flood();
+  world.want(everything);
+  world.run(150);
+  const { events = [], dropped } = world.own.trace ?? {};
+  assert.equal(
+    events.map(({ what }) => what).filter((what) => what !== 'append'),
+    ['probe', 'commits'],
+  );
+  assert.equal([events.length, events.at(-1)?.seq, dropped], [1 + 41 + 80, 10_002, 0]);
+  world.run(100);
+  assert.equal(world.own.trace?.events, []);
+});
+
 Recording('flags a message whose Lamport time is not before that of the frame that carries it', () => {
   const { record } = new ObserverWorld();
   record.trace.want(1);

@@ -45,7 +45,8 @@ Views('asks the connected peers once a second for the union of what its viewers 
   world.want({ trace: false, actors: false, oneOf: 1 }, { show: () => undefined });
   world.run(3050);
   const watch = { kind: 'watch', wanted: { trace: true, actors: true, oneOf: 3 } };
-  assert.equal(world.frames('watch', 2), [watch, watch, watch]);
+  const renewal = { kind: 'watch', wanted: { ...watch.wanted, trace: false } };
+  assert.equal(world.frames('watch', 2), [renewal, watch, watch, watch]);
   assert.equal(world.frames('watch', 3), []);
 });
 
@@ -57,7 +58,7 @@ Views('tells the peers immediately when the viewers want something else', () => 
   world.run(100);
   assert.equal(
     world.frames('watch', 2).map((frame) => frame.kind === 'watch' && frame.wanted.trace),
-    [false, true],
+    [false, false, true],
   );
 });
 
@@ -218,7 +219,7 @@ Views('shortens the lists in a view until it fits, and reports what it dropped',
   assert.is(view.messages.count, 50);
   assert.ok(view.messages.shown.length < 50);
   const { dropped = 0, events = [] } = view.trace ?? {};
-  assert.is(dropped + events.length, maxTraceEvents + 1, 'of 270; the next view has the rest, but for the commit');
+  assert.is(dropped + events.length, maxTraceEvents, 'of 270; the next view has the rest');
   assert.equal(readView(bytes), JSON.parse(bytes.toString()));
 });
 

@@ -47,8 +47,10 @@ Parts('merged views keep their counts, and report what they dropped', () => {
   assert.equal(both.messages.shown.map(({ id }) => id), [1, 2, 61]); // biome-ignore format: one line
   assert.equal(both.trace?.events.map(({ seq }) => seq), [1, 2, 3]); // biome-ignore format: one line
   const many = Array.from({ length: 150 }, (_, i) => i);
-  const cut = mergeViews(aView({ trace: aTrace(...many) }), aView({ trace: aTrace(...many) }));
+  const cut = mergeViews(aView({ trace: aTrace(...many) }), aView({ trace: aTrace(...many.map((seq) => seq + 150)) }));
   assert.equal([cut.trace?.events.length, cut.trace?.dropped], [200, 100]);
+  const repeated = mergeViews(first, aView({ trace: aTrace(0, 1, 2) })).trace;
+  assert.equal([repeated?.events.map(({ seq }) => seq), repeated?.dropped], [[0, 1, 2], 0]);
   assert.equal(mergeViews(first, aView({ boot: 2 })).messages.count, 0);
 });
 Parts('merged views and the history drop other messages before they drop violations', () => {
