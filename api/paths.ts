@@ -37,7 +37,7 @@ export function pathMatcherOf({ path: pattern }: Call): PathMatcher {
  * Returns a test of whether a request is for one of these calls, for the decisions that come before routing. It accepts only the plain
  * spelling of a name, so it matches no URL that reaches another route.
  */
-export function requestTestOf(calls: readonly Call[]): (request: RequestLine) => boolean {
+export function requestTestOf(calls: readonly Pick<Call, 'method' | 'path'>[]): (request: RequestLine) => boolean {
   const patterns = new Map<string | undefined, RegExp>();
   for (const method of new Set(calls.map((call) => call.method))) {
     const paths = calls

@@ -1,6 +1,6 @@
 /** The calls that let a browser exchange an API token for a session cookie. */
 
-import { type Call, call } from './call.ts';
+import { type AnswerOf, type Call, call } from './call.ts';
 import { jsonAnswer } from './content.ts';
 import { type Grant, rights } from './rights.ts';
 import * as shape from './schema/shapes.ts';
@@ -31,6 +31,12 @@ export const getSession = call({
   errors: [],
   examples: [{ path: '/session', status: 200, answer: { token_for: 'all', signed_in: false } }],
 });
+
+/** A dashboard that is mounted in an application answers `GET /session` itself (server/dashboard/). */
+export type MountedSession = AnswerOf<typeof getSession> & {
+  /** The ticket opens `/live`, and keeps it open. `urls` are the client's, and null for a log of `openLog`. */
+  readonly mount?: { readonly ticket: string; readonly read_only: boolean; readonly urls: readonly string[] | null };
+};
 
 const signing = {
   method: 'POST',

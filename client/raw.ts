@@ -19,6 +19,7 @@ export { objectIn } from './connection/failure.ts';
 export type { Call, Reply } from './connection/request.ts';
 export { ask } from './connection/retries.ts';
 export { buildRequest } from './connection/routes.ts';
+export { SessionPosition } from './connection/sessionPosition.ts';
 export { sourceOf } from './copies.ts';
 export { Deadline } from './runtime/deadline.ts';
 export { standardRuntime } from './runtime/runtime.ts';

@@ -1,5 +1,7 @@
 /** Tests that run in Node have no `location`. */
-const { location } = globalThis as { readonly location?: { readonly pathname: string } };
+export const { location } = globalThis as {
+  readonly location?: { readonly origin: string; readonly pathname: string };
+};
 
 /** The path prefix under which a proxy serves this node, such as `/log`, or the empty string. It ends where `/dashboard` begins. */
 export const basePath = location?.pathname.replace(/\/dashboard\/?$/, '') ?? '';

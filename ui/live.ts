@@ -7,7 +7,7 @@
 import { batch, computed, effect, signal, untracked } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type { ToClient, Want } from '../api/live/protocol.ts';
-import { checkSession } from './access.ts';
+import { checkSession, mount } from './access.ts';
 import { route } from './address.ts';
 import { announcements, leaderSentence, type Picture, pictureOf } from './announce.ts';
 import { basePath } from './basePath.ts';
@@ -152,16 +152,19 @@ function speakChanges(): void {
 function openSocket(listener: SocketListener): FeedSocket {
   const url = new URL(`${location.origin}${basePath}/live`);
   url.protocol = url.protocol.replace('http', 'ws');
-  const socket = new WebSocket(url);
+  const socket = new WebSocket(url, mount.peek()?.ticket);
+  const send = (text?: string): void => {
+    if (text && socket.readyState === WebSocket.OPEN) socket.send(text);
+  };
+  // A mounted dashboard's socket stays open only while new tickets arrive.
+  socket.addEventListener(
+    'close',
+    effect(() => send(mount.value?.ticket)),
+  );
   socket.onopen = () => listener.opened();
   socket.onmessage = ({ data }) => listener.received(String(data));
   socket.onclose = () => listener.closed();
-  return {
-    send: (text) => {
-      if (socket.readyState === WebSocket.OPEN) socket.send(text);
-    },
-    close: () => socket.close(),
-  };
+  return { send, close: () => socket.close() };
 }
 
 let queue: ToClient[] = [];

@@ -23,6 +23,7 @@ export const libraryEntries = {
   xstate: 'client/xstate',
   steps: 'client/steps/index',
   otel: 'client/otel',
+  dashboard: 'server/dashboard/index',
   testing: 'testing/index',
 };
 const portableEntries = ['index', 'browser', 'xstate', 'steps/index', 'otel'];

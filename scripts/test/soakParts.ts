@@ -55,7 +55,7 @@ export const soakParts: Readonly<Record<string, SoakPart>> = {
       'upgrading from the last release and rolling back, its programs with all seeds, every compared request, and installing from git and with other package managers',
     files: /\/(?:upgrade\.real|differential\.slow|programs\/programs\.real|installed\.slow|managers\.soak)\./,
   },
-  frameworks: { about: 'the recipes for NestJS and Next.js, in real projects', files: /\/frameworks\.soak\./ },
+  frameworks: { about: 'the recipes for frameworks, in real projects', files: /\/(?:frameworks|mounts)\.soak\./ },
   cloud: { about: 'the real gcloud against fake APIs, and the image', files: /^test\/(?:cloud|image)\/.*\.soak\./ },
   kubernetes: { about: 'the Helm chart on a real Kubernetes', script: () => ['test:kubernetes'] },
   bench: { about: 'short runs of the benchmarks', files: /^test\/bench\/.*\.soak\./ },

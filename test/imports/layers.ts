@@ -128,6 +128,8 @@ const rules: readonly Rule[] = [
   { of: 'scripts/demo/', may: [...fromOutside, 'node:', 'playwright-core'] },
   { of: 'scripts/', may: ['scripts/', 'server/', 'command/', ...belowServer, 'zx'] },
   { of: 'command/', may: ['command/', 'server/', ...belowServer] },
+  // It runs in applications that have no node of their own, so it must not bring one along.
+  { of: 'server/dashboard/', may: ['server/dashboard/', 'api/', 'client/', 'node:', 'ws'] },
   { of: 'server/', may: ['server/', 'package.json', ...belowServer, 'bunyan'] },
 ];
 

@@ -168,6 +168,9 @@ Package('exports the same through import and require', async () => {
   const otel = await import('distributed-log/otel');
   assert.equal(Object.keys(otel), ['tracing']);
   assert.is(require('distributed-log/otel').tracing, otel.tracing);
+  const mounted = await import('distributed-log/dashboard');
+  assert.equal(Object.keys(mounted), ['dashboard']);
+  assert.is(require('distributed-log/dashboard').dashboard, mounted.dashboard);
   const kit = await import('distributed-log/testing');
   assert.equal(Object.keys(kit), ['testLog']);
   assert.is(require('distributed-log/testing').testLog, kit.testLog);

@@ -8,6 +8,7 @@ import { may } from '../access.ts';
 import { call, send } from '../api.ts';
 import { onFirstClick } from '../clicks.ts';
 import { Confirm } from '../confirm.tsx';
+import { isReadOnly } from '../mounted.ts';
 import { format } from '../preferences.ts';
 import { words } from './parts.tsx';
 
@@ -62,6 +63,7 @@ export function missingRight({ group, isQueue }: Target): Grant | undefined {
 
 export function Action(props: ActionProps) {
   const w = words.value;
+  if (isReadOnly.value) return null;
   const missing = missingRight(props);
   return (
     <button

@@ -1,7 +1,9 @@
 /** One consumer group. One tab has its lag over time and the streams that hold it up, and the other its dead letters. */
+
 import type { GroupPosition } from '../../client/index.ts';
 import { may } from '../access.ts';
 import { call } from '../api.ts';
+import { isReadOnly } from '../mounted.ts';
 import { Chart, type Line } from '../overview/chart.tsx';
 import { format } from '../preferences.ts';
 import { Tenants } from '../queues/tenants.tsx';
@@ -33,7 +35,7 @@ export function Group({ summary, atMs, showsLetters }: Props & { readonly showsL
         <Stall {...summary} />
         <p class="note">
           {w.settings(f.span(lease_ms), (backoff_ms < 1000 ? f.duration : f.span)(backoff_ms), tries)}{' '}
-          {missing && w.needsRight(missing)}
+          {missing && !isReadOnly.value && w.needsRight(missing)}
         </p>
       </div>
       <nav class="tabs" aria-label={group}>

@@ -1,7 +1,7 @@
 /** The Consumers page: all groups that the user may read, or one of them. It does not need the feed. */
 import { may } from '../access.ts';
 import { place } from '../address.ts';
-import { nodeUrl } from '../api.ts';
+import { commandOption } from '../mounted.ts';
 import '../overview/page.tsx'; // Otherwise the bundler cuts the first page into more chunks, which compress worse.
 import { Group } from './group.tsx';
 import { GroupsPanel, useGroups } from './groups.tsx';
@@ -28,7 +28,7 @@ function HowToStart() {
   return (
     <div class="panel">
       <p>{w.noGroups(may('read'))}</p>
-      <pre>{`distributed-log group audit --streams 'orders/*' --urls ${nodeUrl}\ndistributed-log read --group audit --follow --urls ${nodeUrl}`}</pre>
+      <pre>{`distributed-log group audit --streams 'orders/*' ${commandOption()}\ndistributed-log read --group audit --follow ${commandOption()}`}</pre>
       <p>{w.fromCode}</p>
       <pre>{`log.consume('audit', { streams: 'orders/*' }, ({ value }) => console.log(value));`}</pre>
     </div>

@@ -1,7 +1,7 @@
 /** The streams as a tree by prefix. It is one tab stop, and the arrow keys move within it, as in the ARIA tree pattern. */
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { readablePrefixes } from '../access.ts';
-import { nodeUrl } from '../api.ts';
+import { commandOption } from '../mounted.ts';
 import { format, words, wordsOf } from '../preferences.ts';
 import { linkTo } from './address.ts';
 import { nameOf, rootsOf, stepTowards } from './levels.ts';
@@ -143,7 +143,7 @@ function Note(note: {
 }) {
   return (
     <div role="treeitem" class={note.isWarning ? 'warn' : 'faint'} {...itemAt(note.depth)} tabIndex={-1}>
-      {note.text} {note.command && <code>{`${note.command} --urls ${nodeUrl}`}</code>}
+      {note.text} {note.command && <code>{`${note.command} ${commandOption()}`}</code>}
     </div>
   );
 }

@@ -1,4 +1,5 @@
 /** The network page: the nodes, their roles and progress, the round-trip times between them, and fault injection. */
+import { mount } from '../access.ts';
 import { ChaosPanel } from '../chaos/panel.tsx';
 import { useSubscription } from '../live.ts';
 import '../overview/page.tsx'; // Otherwise the bundler cuts the first page into more chunks, which compress worse.
@@ -19,7 +20,7 @@ export function NetworkPage() {
         </div>
         <Graph />
       </section>
-      <ChaosPanel />
+      {!mount.value && <ChaosPanel />}
       <HeatMap />
       <NodesTable />
       <EventsPanel />

@@ -2,7 +2,7 @@
 
 import { computed, signal, useSignal } from '@preact/signals';
 import type { Options, Position } from '../../client/index.ts';
-import { may, session, showSignIn } from '../access.ts';
+import { may, mount, session, showSignIn } from '../access.ts';
 import { basePath } from '../basePath.ts';
 import { isLive, state } from '../live.ts';
 import { linkTo } from '../messages/address.ts';
@@ -165,6 +165,7 @@ export function SendBox({ target = theLog() }: { readonly target?: Target }) {
   const w = words.value;
   const grant = target.stream === null ? 'write' : (`write=${target.stream}` as const);
   const refusal = !may(grant) && (session.value ? w.mayNotWrite(session.value.name, grant) : w.signInToWrite);
+  if (refusal && mount.value) return null;
   const obstacle = refusal || target.obstacle;
   return (
     <section class="panel" aria-labelledby="send">
@@ -201,7 +202,7 @@ export function SendBox({ target = theLog() }: { readonly target?: Target }) {
           >
             {w.sendIt}
           </button>
-          <CopyCurl target={target} />
+          {!mount.value && <CopyCurl target={target} />}
           {refusal && (
             <button type="button" onClick={showSignIn}>
               {session.value ? w.otherToken : w.signIn}

@@ -8,6 +8,7 @@ import { onFirstClick } from '../clicks.ts';
 import { Confirm } from '../confirm.tsx';
 import { actionCount } from '../consumers/actions.tsx';
 import { oneLine } from '../messages/rowWindow.ts';
+import { isReadOnly } from '../mounted.ts';
 import { format } from '../preferences.ts';
 import { countOf, type Filter, stepOf } from './calls.ts';
 import { cut } from './jobs.ts';
@@ -101,6 +102,7 @@ async function waitForCapacity(error: { readonly code?: string }): Promise<undef
 export function JobButtons({ only, ...order }: Omit<Order, 'verb'> & { readonly only?: readonly Verb[] | undefined }) {
   const w = words.value;
   const { queue, filter } = order;
+  if (isReadOnly.value) return null;
   const missing = ([`write:jobs/${queue}/`, `write=dead/${queue}`] as const).find((grant) => !may(grant));
   return (
     <span class="job-buttons">

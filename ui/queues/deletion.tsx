@@ -5,6 +5,7 @@ import type { QueueDeletionStep } from '../../client/wire.ts';
 import { may } from '../access.ts';
 import { onFirstClick } from '../clicks.ts';
 import { Confirm } from '../confirm.tsx';
+import { isReadOnly } from '../mounted.ts';
 import { format, wordsOf } from '../preferences.ts';
 import { dictionary } from '../words.ts';
 import { warnOfLeaving } from './actions.tsx';
@@ -81,6 +82,7 @@ async function deleteAll(queue: string, total: Contents): Promise<void> {
 }
 
 export function DeleteButton({ queue }: { readonly queue: string }) {
+  if (isReadOnly.value) return null;
   const grants = [`write:jobs/${queue}/`, `write=dead/${queue}`, `read=dead/${queue}`] as const;
   const missing = grants.find((grant) => !may(grant));
   return (

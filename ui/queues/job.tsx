@@ -13,6 +13,7 @@ import { Progress } from '../consumers/parts.tsx';
 import { log } from '../log.ts';
 import { linkTo } from '../messages/address.ts';
 import { bytesIn, oneLine } from '../messages/rowWindow.ts';
+import { isReadOnly } from '../mounted.ts';
 import { format } from '../preferences.ts';
 import { usePaced } from '../usePaced.ts';
 import { JobButtons, JobOperation } from './actions.tsx';
@@ -197,6 +198,7 @@ function Cancel({ queue, id, view }: ViewProps) {
   const w = words.value;
   const [isAsking, setAsking] = useState(false);
   const [problem, setProblem] = useState('');
+  if (isReadOnly.value) return null;
   const isAllowed = may(`write=${streamOf(queue, id)}`);
   const cancel = async (): Promise<void> => {
     setProblem('');

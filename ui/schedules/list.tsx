@@ -13,6 +13,7 @@ import { queueLink } from '../consumers/kinds.ts';
 import { PageButton, Progress } from '../consumers/parts.tsx';
 import { linkTo } from '../messages/address.ts';
 import { oneLine } from '../messages/rowWindow.ts';
+import { isReadOnly } from '../mounted.ts';
 import { format } from '../preferences.ts';
 import { reasonOf } from '../queues/jobs.ts';
 import { ReasonText, ShortValue, spanOf, Text, words } from '../queues/parts.tsx';
@@ -143,6 +144,7 @@ function Row({ schedule, namesQueue }: { readonly schedule: Schedule; readonly n
           type="button"
           class="small"
           disabled={!!refusal || (!!owner && !runs.value) || outcome?.tone === 'faint'}
+          hidden={isReadOnly.value}
           title={refusal}
           onClick={() => setAsked({ tail: runs.value?.tail })}
         >

@@ -6,6 +6,7 @@ import { onFirstClick } from '../clicks.ts';
 import { Confirm } from '../confirm.tsx';
 import { words as groupWords, StreamLink } from '../consumers/parts.tsx';
 import { oneLine } from '../messages/rowWindow.ts';
+import { isReadOnly } from '../mounted.ts';
 import { wordsOf } from '../preferences.ts';
 import { type Glance, repair } from './reading.ts';
 import { hasEnded, standingOf } from './steps.ts';
@@ -64,6 +65,7 @@ async function act({ name, id }: Target, action: 'retry' | 'cancel'): Promise<vo
 export function Buttons({ hasFailed, ...target }: Target & { readonly hasFailed: boolean }) {
   const w = words.value;
   const stream = `${target.name}/${target.id}`;
+  if (isReadOnly.value) return null;
   const lacking = (['write', 'read'] as const).find((right) => !may(`${right}:${stream}`));
   const shared = { disabled: lacking !== undefined, title: lacking && w.needsRight(`${lacking}:${target.name}/`) };
   return (

@@ -19,6 +19,7 @@ const env = {
 };
 
 export interface Server extends ScriptProcess {
+  readonly origin: string;
   /** Sends a POST with a JSON body, and resolves with the JSON of a successful response. */
   post(path: string, body?: unknown): Promise<Record<string, unknown>>;
 }
@@ -66,8 +67,9 @@ export class Project {
     const serverEnv = { ...env, ...options.env, PORT: `${port}` };
     const child = spawn(process.execPath, options.args, { cwd: this.folder, env: serverEnv, detached: true });
     const output = captureOutput(child);
+    const origin = `http://127.0.0.1:${port}`;
     const post: Server['post'] = async (path, body = {}) => {
-      const response = await fetch(`http://127.0.0.1:${port}${path}`, {
+      const response = await fetch(origin + path, {
         method: 'POST',
         headers: { 'content-type': 'application/json' },
         body: JSON.stringify(body),
@@ -79,7 +81,7 @@ export class Project {
     };
     try {
       await untilTrue('the server', () => child.exitCode !== null || isListening(port), 120_000);
-      return await use({ ...output, post });
+      return await use({ ...output, origin, post });
     } catch (error) {
       throw new Error(`${(error as Error).stack}\nThe server printed:\n${output.text()}`);
     } finally {

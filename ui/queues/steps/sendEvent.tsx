@@ -7,6 +7,7 @@ import { send as sendCall } from '../../api.ts';
 import { Confirm } from '../../confirm.tsx';
 import { actionCount } from '../../consumers/actions.tsx';
 import { bytesIn, oneLine } from '../../messages/rowWindow.ts';
+import { isReadOnly } from '../../mounted.ts';
 import { cut } from '../jobs.ts';
 import { Text, words } from '../parts.tsx';
 import { timeoutMs } from '../streams.ts';
@@ -81,7 +82,7 @@ export function SendEvent({ queue, id, steps, keptEvents, hasEnded }: SendProps)
     actionCount.value++;
   };
 
-  if (hasEnded && !status && keptEvents.length === 0) return null;
+  if ((hasEnded || isReadOnly.value) && !status && keptEvents.length === 0) return null;
   return (
     <section class="panel job-events" aria-label={w.events}>
       <h3>{w.events}</h3>
@@ -90,7 +91,7 @@ export function SendEvent({ queue, id, steps, keptEvents, hasEnded }: SendProps)
           {w.keptEvents}: <Text of={[...new Set(keptEvents)].join(', ')} />
         </p>
       )}
-      {!hasEnded && (
+      {!hasEnded && !isReadOnly.value && (
         <form onSubmit={ask}>
           <fieldset disabled={!may(right) || phase === 'sending'}>
             <label>
