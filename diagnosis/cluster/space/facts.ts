@@ -27,14 +27,21 @@ export function spaceFactsOf(status: NodeStatus, node: NodeFacade, mayRead: MayR
 }
 
 async function withDeletedBytes(facts: SpaceFacts, node: NodeFacade): Promise<SpaceFacts> {
-  if (!isLargeAndUnlimited(facts)) return facts;
-  const deletedBytes = await estimateDeletedBytes(node.streams, facts.status.logBytes ?? 0, plainMessagesOf(facts) > 0);
-  return { ...facts, deletedBytes };
+  const { status } = facts;
+  const logBytes = status.logBytes ?? 0;
+  const deletedBytes = await estimateDeletedBytes(node.streams, logBytes, plainMessagesOf(facts) > 0);
+  // Compaction counts all that it has not sampled as live, which includes the whole of the newest file.
+  const compaction = status.compaction && {
+    ...status.compaction,
+    liveBytes: Math.min(status.compaction.liveBytes, logBytes - deletedBytes),
+  };
+  return { ...facts, status: { ...status, compaction }, deletedBytes };
 }
 
 /** The warning about deleted data, which names no stream. Unlike the full advice, it is also given while the disk is nearly full. */
 export async function deletedWarningAt(node: NodeFacade, isEmbedded: boolean): Promise<string | undefined> {
   const facts = spaceFactsOf(node.status(), node, () => false);
+  if (!isLargeAndUnlimited(facts)) return undefined;
   const hold = compactionViewOf(facts.status)?.held_back;
   const deleted = deletedAdviceOf(await withDeletedBytes(facts, node));
   return deleted && hold ? warningOfDeleted(deleted, hold, isEmbedded) : undefined;

@@ -58,6 +58,14 @@ Space('advises no removal on a full disk if compaction will free enough', async 
     assert.match(await hintFor({ ...mostlyDead, ...stuck }), /"DISK_FULL"[^}]*distributed-log retention/);
 });
 
+Space('does not count a deleted stream as live, even in the newest file', async (world) => {
+  await write(world, ['large'], 30_000);
+  const liveBytes = async (): Promise<number> => (await adviceAt(world)).compaction?.live_bytes ?? Number.NaN;
+  assert.ok((await liveBytes()) > 30_000);
+  await fetch(`${world.url}/v1/stream/large`, { method: 'DELETE', headers: owner });
+  assert.ok((await liveBytes()) < 3000, `${await liveBytes()}`);
+});
+
 Space('counts on no compaction at a follower that can store nothing', { nodes: 3 }, async (world) => {
   await write(world, ['a'], 1, false);
   const { nodeId } = world.node.status();
