@@ -1,7 +1,7 @@
 /** The dashboard in a real browser, against a scripted fake node: its states and user interactions. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { hasBrowser, waitForStatusTexts } from '../support/browser.ts';
+import { hasBrowser, nextFrames, waitForStatusTexts } from '../support/browser.ts';
 import { all, besidesLive, onPage, rowsOf, see, showsRows, type World } from '../support/dashboardPage.ts';
 import { aCluster, aHello, aLogLine, aMessage, aView, fakeFeed, seen } from '../support/fakeFeed.ts';
 import { exampleIncidents } from '../support/incidents.ts';
@@ -253,11 +253,20 @@ test('offers fault injection only if the node allows it, and asks for confirmati
       await page.getByRole('button', { name: 'Freeze' }).click();
       await page.getByRole('button', { name: 'Confirm' }).click();
       await see(page, 'Chaos refused: it is dead already');
+      // The node that serves the page dies before it responds.
+      await page.route('**/kill', (route) => route.abort());
+      await page.locator('.chaos select').first().selectOption('8001');
+      await page.getByRole('button', { name: 'Kill' }).click();
+      const unanswered = page.waitForEvent('requestfailed');
+      await page.getByRole('button', { name: 'Confirm' }).click();
+      await unanswered;
+      await nextFrames(page);
+      assert.is(await page.getByText('Request failed').count(), 0);
       feed.hello = aHello();
       feed.drop();
       await page.getByRole('button', { name: 'Kill' }).waitFor({ state: 'detached' });
       assert.equal(
-        besidesLive(faults).filter((one) => !one.includes('409')),
+        besidesLive(faults).filter((one) => !/409|ERR_FAILED/.test(one)),
         [],
       );
     },

@@ -10,7 +10,7 @@ import { MissingRight } from '../account.tsx';
 import { type Input, send } from '../api.ts';
 import { isHeard, type Member, votes } from '../cluster.ts';
 import { Confirm } from '../confirm.tsx';
-import { knownLeader, members, state } from '../live.ts';
+import { isLive, knownLeader, members, state } from '../live.ts';
 import { words } from '../network/texts.ts';
 import { format } from '../preferences.ts';
 import { faultWords } from '../standing.tsx';
@@ -24,10 +24,14 @@ const question = signal<Question | null>(null);
 const failure = signal<string | null>(null);
 const durationsSeconds = [5, 15, 30, 60, 300] as const;
 
-function orderFor<R extends Route>(route: R, input: Input<R>): () => Promise<void> {
+/** A node that is killed or frozen cannot respond, so an order that `silences` the serving node fails only if that node refuses it. */
+function orderFor<R extends Route>(route: R, input: Input<R>, silences = false): () => Promise<void> {
   return async () => {
     failure.value = null;
-    await send<R>(route, input).catch((error: Error) => (failure.value = error.message));
+    const expectsSilence = silences && isLive.value;
+    await send<R>(route, input).catch(({ code, message }) => {
+      if (!expectsSilence || typeof code === 'string') failure.value = message;
+    });
   };
 }
 
@@ -169,7 +173,7 @@ function Offered({
           onClick={ask({
             ask: w.killAsk(n),
             will: [supervised ? w.killWill(time) : w.killForGood, ...warningsFor(n, self)],
-            order: orderFor('POST /kill', { body: { node: n, ms } }),
+            order: orderFor('POST /kill', { body: { node: n, ms } }, n === self),
           })}
         >
           {w.kill}
@@ -180,7 +184,7 @@ function Offered({
           onClick={ask({
             ask: w.pauseAsk(n, time),
             will: [w.pauseWill, ...warningsFor(n, self)],
-            order: orderFor('POST /chaos/pause', { body: { node: n, ms } }),
+            order: orderFor('POST /chaos/pause', { body: { node: n, ms } }, n === self),
           })}
         >
           {w.pauseNode}
