@@ -131,7 +131,7 @@ test('shows groups, leases, back-offs and dead letters, as far as the token allo
         assert.is(await phone.locator('.consumers button:enabled', { hasText: /Pausar|Reintentar/ }).count(), 0);
         await phone.getByRole('link', { name: /Mensajes fallidos/ }).click();
         await see(phone, 'Necesita el permiso read=dead/billing.');
-        await phone.getByLabel('Buscar flujo o mensaje').fill('poison');
+        await phone.getByLabel('Buscar trabajo, flujo o mensaje').fill('poison');
         await phone.keyboard.press('Enter');
         await phone.getByRole('link', { name: 'orders/poison' }).click();
         await see(phone, 'Nada por entregar; puede haber mensajes fallidos');

@@ -51,7 +51,7 @@ export function Letters(summary: GroupSummary) {
           aria-label={w.filter}
           placeholder={w.filter}
           maxLength={255}
-          onInput={({ currentTarget }) => setPlace({ contains: currentTarget.value, ends: [] })}
+          onInput={({ currentTarget }) => setPlace({ contains: currentTarget.value.trim(), ends: [] })}
         />
       </div>
       <Progress {...read} />

@@ -52,7 +52,7 @@ export function JobSearch({ queues, listsAll }: { readonly queues: readonly stri
           aria-label={w.jobId}
           placeholder={w.jobId}
           maxLength={255}
-          onInput={({ currentTarget }) => setText(idOf({ id: currentTarget.value }) ?? '')}
+          onInput={({ currentTarget }) => setText(idOf({ id: currentTarget.value.trim() }) ?? '')}
         />
       </form>
       {read.error && <Progress {...read} />}
