@@ -3,6 +3,7 @@
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import { lettersInWrite } from '../../api/deadLetters.ts';
 import { HttpError } from '../../api/errors.ts';
+import { readingsOf } from '../../api/jsonReadings.ts';
 import { type Letter, letterOf, originalOf } from '../../database/decide/groups/deadLetters.ts';
 import { findDeadLetterRow } from '../../database/reading/groupState.ts';
 import type { StreamMessage } from '../../database/reading/reading.ts';
@@ -60,11 +61,7 @@ export class OpenLetters {
 /** Every worker searches the new letters of its queue for crashes. So a letter is parsed only if it has the text somewhere. */
 function lettersWith(wanted: string, messages: readonly StreamMessage[]): Letter[] {
   const text = wanted.toLowerCase();
-  const escaped = JSON.stringify(text).slice(1, -1); // Inside a JSON string, quotes and backslashes are escaped.
-  const matches = (json = ''): boolean => {
-    const lower = json.toLowerCase();
-    return lower.includes(text) || lower.includes(escaped);
-  };
+  const matches = (json = ''): boolean => readingsOf(json).some((reading) => reading.toLowerCase().includes(text));
   return messages
     .filter(({ value }) => matches(value.toString()))
     .map(letterOf)

@@ -48,6 +48,7 @@ const atBothEnds = [
   sha256,
   unknown,
   'api/covers.ts',
+  'api/jsonReadings.ts',
   ...['api/live/newest.ts', 'api/live/packedMessages.ts', 'api/live/packedTrace.ts'],
   ...['diagnosis/cluster/clusterSteps.ts', 'diagnosis/cluster/clusterView.ts', 'diagnosis/cluster/oldFormat.ts'],
   ...['protocol/election/fitness.ts', 'diagnosis/cluster/sickness.ts', 'diagnosis/incidents/sickSpells.ts'],

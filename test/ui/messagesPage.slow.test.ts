@@ -99,6 +99,26 @@ test('shows, follows, searches and appends to streams exactly, without restartin
   });
 });
 
+test('finds text that JSON has escaped under a prefix, and drops the rows of a deleted stream', async () => {
+  const escaped = String.raw`{"name":"Mu\u00f1oz","body":"{\"says\":\"\\\"hi\\\"\"}"}`;
+  await call('PUT', '/v1/stream/people/a', `[${escaped}]`);
+  await call('PUT', '/v1/stream/people/b', '[2]');
+  await call('PUT', '/v1/stream/people/c', '[3]');
+  await signedIn(owner, 'messages/stream/people/*', async (page) => {
+    await showsRows(page, ['3', '2', escaped]);
+    await call('DELETE', '/v1/stream/people/b');
+    await showsRows(page, ['3', escaped]);
+    for (const [text, shown] of [
+      ['MUÑOZ', String.raw`{"name":"Muñoz","body":"{"says":"\"hi\""}"}`],
+      ['"hi"', '{"name":"Muñoz","body":"{"says":""hi""}"}'],
+    ] as const) {
+      await page.getByRole('searchbox', { name: 'Search', exact: true }).fill(text);
+      await page.keyboard.press('Enter');
+      await showsRows(page, [shown]);
+    }
+  });
+});
+
 heavy(test)('lets a token see only its streams, and says why it may not write', async () => {
   await log.appendAll(['orders/1', 'secrets'].map((stream) => ({ stream, values: [stream] })));
   await signedIn(billing.token, 'messages', async (page) => {

@@ -153,20 +153,28 @@ export class Browser {
       );
   }
 
-  /** Messages are removed oldest first, so it is enough to ask for the oldest one on the page. */
   async #dropRemoved(signal: AbortSignal): Promise<void> {
-    const oldest = Math.min(this.#rows[0]?.id ?? Infinity, this.search.found.peek()?.rows[0]?.id ?? Infinity);
+    const found = this.search.found.peek()?.rows ?? [];
+    const oldest = Math.min(this.#rows[0]?.id ?? Infinity, found[0]?.id ?? Infinity);
     if (oldest === Infinity || Date.now() - this.#checkedAtMs < trimCheckMs) return;
+    // A trim removes the oldest messages first, so it is enough to ask for the oldest one on the page.
     if ((await this.source.get(oldest, signal)) === undefined) {
       const firstId = (await this.source.after(oldest, 1, signal))[0]?.id ?? Infinity;
-      const left = this.#rows.filter(({ id }) => id >= firstId);
-      // The next read finds out what comes before them, since a stream may have been replaced rather than trimmed.
-      if (left.length < this.#rows.length) this.#show(left, null);
-      this.search.dropBefore(firstId);
-      this.removals.value++;
-      if (left.length === 0) this.#moveTo(Infinity);
+      this.#drop(({ id }) => id < firstId);
     }
+    const removed = await this.source.findRemoved?.([...this.#rows, ...found], signal);
+    const removedIds = new Set(removed?.map(({ id }) => id));
+    if (removedIds.size > 0) this.#drop(({ id }) => removedIds.has(id));
     this.#checkedAtMs = Date.now();
+  }
+
+  #drop(isRemoved: (row: Row) => boolean): void {
+    const left = this.#rows.filter((row) => !isRemoved(row));
+    // The next read finds out what comes before them, since a stream may have been replaced rather than trimmed.
+    if (left.length < this.#rows.length) this.#show(left, null);
+    this.search.drop(isRemoved);
+    this.removals.value++;
+    if (left.length === 0) this.#moveTo(Infinity);
   }
 
   /** Accepts a response, unless the user has asked for another place in the meantime. */

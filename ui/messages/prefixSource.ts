@@ -6,7 +6,7 @@
 import type { Envelope } from '../../api/envelopes.ts';
 import { envelopeOf } from '../../client/stored.ts';
 import type { RouteQuery } from '../../client/wire.ts';
-import { send } from '../api.ts';
+import { listStreams, send } from '../api.ts';
 import { offsetOf } from './address.ts';
 import { withQuotedValues } from './content.ts';
 import type { Row } from './rowWindow.ts';
@@ -25,9 +25,20 @@ export async function prefixPage(name: string, query: Query, signal: AbortSignal
   };
 }
 
+/** Each stream takes a call, so a page with more streams than this checks them in turn. */
+const streamsPerCheck = 10;
+
+/** The rows of one stream that were truncated, or deleted with the stream. */
+async function removedOf(stream: string, rows: readonly Row[], signal: AbortSignal): Promise<readonly Row[]> {
+  const [listed] = await listStreams({ query: { prefix: stream, limit: 1 }, signal });
+  if (listed?.stream !== stream) return rows;
+  return rows.filter(({ id }) => id < listed.id || id <= Number.parseInt(listed.truncated_to ?? '0', 10));
+}
+
 export function prefixSource(name: string): Source {
   /** Nothing lies between the place that the query names and the offset `next`, so a quiet prefix is not scanned again at every poll. */
   let scanned = { key: '', next: '' };
+  let unchecked: [stream: string, rows: Row[]][] = [];
 
   async function forward(query: Query, signal: AbortSignal): Promise<readonly Row[]> {
     const key = JSON.stringify(query);
@@ -52,6 +63,11 @@ export function prefixSource(name: string): Source {
     before,
     after: async (id, count, signal) => (await forward({ offset: offsetOf(id) }, signal)).slice(0, count),
     get: async (id, signal) => (await before(id + 1, 1, signal)).rows.find((row) => row.id === id),
+    findRemoved: async (rows, signal) => {
+      if (unchecked.length === 0) unchecked = [...Map.groupBy(rows.toReversed(), ({ stream = '' }) => stream)];
+      const checks = unchecked.splice(0, streamsPerCheck).map(([stream, rows]) => removedOf(stream, rows, signal));
+      return (await Promise.all(checks)).flat();
+    },
     since: async (time, signal) => (await forward({ since: time.toISOString() }, signal))[0],
   };
 }

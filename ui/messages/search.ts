@@ -1,5 +1,6 @@
 /** Searches whole messages, newest first. A search for violations runs oldest first, because they depend on earlier messages. */
 import { signal } from '@preact/signals';
+import { readingsOf } from '../../api/jsonReadings.ts';
 import { judged } from '../rings.ts';
 import { idIn } from './parseAddress.ts';
 import { type Row, shortened } from './rowWindow.ts';
@@ -32,14 +33,13 @@ export function matching(rows: readonly Row[], { text, onlyViolations }: Query):
   const id = idIn(wanted);
   return rows.flatMap((row) => {
     if (onlyViolations && !row.violation) return [];
-    const at = row.content.search(pattern);
+    const content = readingsOf(row.content).find((reading) => pattern.test(reading));
+    if (content !== undefined) return shortened({ ...row, content }, content.search(pattern));
     const isNamed =
       row.id === id ||
       (row.stream && pattern.test(row.stream)) ||
       (row.origin !== undefined && String(row.origin) === wanted);
-    return at >= 0 || isNamed || (row.data && pattern.test(new TextDecoder().decode(row.data)))
-      ? shortened(row, at)
-      : [];
+    return isNamed || (row.data && pattern.test(new TextDecoder().decode(row.data))) ? shortened(row) : [];
   });
 }
 
@@ -111,8 +111,8 @@ export class Search {
     this.#running.abort();
     this.found.value = null;
   }
-  dropBefore(firstId: number): void {
+  drop(isRemoved: (row: Row) => boolean): void {
     const found = this.found.peek();
-    if (found !== null) this.found.value = { ...found, rows: found.rows.filter(({ id }) => id >= firstId) };
+    if (found !== null) this.found.value = { ...found, rows: found.rows.filter((row) => !isRemoved(row)) };
   }
 }

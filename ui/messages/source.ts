@@ -18,6 +18,8 @@ export interface Source {
   after(id: number, count: number, signal: AbortSignal): Promise<readonly Row[]>;
   /** Returns undefined if the message does not exist, or no longer does. */
   get(id: number, signal: AbortSignal): Promise<Row | undefined>;
+  /** Returns some of the rows that no longer exist. Only a prefix has this, because the others lose their oldest messages first. */
+  findRemoved?(rows: readonly Row[], signal: AbortSignal): Promise<readonly Row[]>;
   /** The first message from this time on. Only streams and prefixes can be read by time. */
   since?(time: Date, signal: AbortSignal): Promise<Row | undefined>;
 }

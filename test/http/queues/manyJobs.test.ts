@@ -78,6 +78,10 @@ test('a search finds dead letters by their error in any case, and not by their o
     const { body } = await callAt(node, `/v1/groups/search/dead?contains=${encodeURIComponent(text)}`);
     assert.is(JSON.parse(`${body}`).stream, 'jobs/search/a');
   }
+  await queue.add('c', { value: String.raw`{"name":"Mu\u00f1oz"}` });
+  await queue.run('/fail', { error: 'no', permanent: true });
+  const { body } = await callAt(node, `/v1/groups/search/dead?contains=${encodeURIComponent('"muñoz"')}`);
+  assert.is(JSON.parse(`${body}`).stream, 'jobs/search/c');
 });
 
 test('cancel discards dead jobs only if it names their state', async ([node]) => {
