@@ -29,7 +29,8 @@ export async function prefixPage(name: string, query: Query, signal: AbortSignal
 const streamsPerCheck = 10;
 
 /** The rows of one stream that were truncated, or deleted with the stream. */
-async function removedOf(stream: string, rows: readonly Row[], signal: AbortSignal): Promise<readonly Row[]> {
+async function removedOf(stream: string, all: readonly Row[], signal: AbortSignal): Promise<readonly Row[]> {
+  const rows = all.filter((row) => row.stream === stream);
   const [listed] = await listStreams({ query: { prefix: stream, limit: 1 }, signal });
   if (listed?.stream !== stream) return rows;
   return rows.filter(({ id }) => id < listed.id || id <= Number.parseInt(listed.truncated_to ?? '0', 10));
@@ -38,7 +39,7 @@ async function removedOf(stream: string, rows: readonly Row[], signal: AbortSign
 export function prefixSource(name: string): Source {
   /** Nothing lies between the place that the query names and the offset `next`, so a quiet prefix is not scanned again at every poll. */
   let scanned = { key: '', next: '' };
-  let unchecked: [stream: string, rows: Row[]][] = [];
+  let unchecked: string[] = [];
 
   async function forward(query: Query, signal: AbortSignal): Promise<readonly Row[]> {
     const key = JSON.stringify(query);
@@ -64,8 +65,8 @@ export function prefixSource(name: string): Source {
     after: async (id, count, signal) => (await forward({ offset: offsetOf(id) }, signal)).slice(0, count),
     get: async (id, signal) => (await before(id + 1, 1, signal)).rows.find((row) => row.id === id),
     findRemoved: async (rows, signal) => {
-      if (unchecked.length === 0) unchecked = [...Map.groupBy(rows.toReversed(), ({ stream = '' }) => stream)];
-      const checks = unchecked.splice(0, streamsPerCheck).map(([stream, rows]) => removedOf(stream, rows, signal));
+      if (unchecked.length === 0) unchecked = [...new Set(rows.toReversed().flatMap(({ stream }) => stream ?? []))];
+      const checks = unchecked.splice(0, streamsPerCheck).map((stream) => removedOf(stream, rows, signal));
       return (await Promise.all(checks)).flat();
     },
     since: async (time, signal) => (await forward({ since: time.toISOString() }, signal))[0],
