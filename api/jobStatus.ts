@@ -90,6 +90,9 @@ export const job = shape.named(
     ...ending,
     progress: shape.optional(shape.anyValue('What its handler has last reported.')),
     letter: shape.optional(shownOffset('The offset of its dead letter, unless that has been discarded.')),
+    cleaned_up: shape.optional(
+      shape.constant('Only the letter of this dead job is left, so it has no progress and no output.', true),
+    ),
     added_at: shape.optional(addedAt),
     headers: shape.optional(jobHeaders),
     tenant: shape.optional(jobTenant),
@@ -129,7 +132,7 @@ export const job = shape.named(
 
 export const outcome = shape.object('How a job has ended.', {
   id: jobId,
-  state: shape.oneOf('A job is `unknown` if it was never added, or has been cleaned up.', [
+  state: shape.oneOf('A job is `unknown` if it was never added, or has been cleaned up and has no open dead letter.', [
     'done',
     'dead',
     'cancelled',

@@ -224,11 +224,12 @@ export const listJobs = call({
     state: field.optional(shape.about('Return only the jobs in this state.', jobState)),
     tenant: field.optional(shape.about('Return only the jobs of this tenant.', jobTenant)),
     id: field.optional(
-      field.text(
-        'With the state `dead`, return only the job with this id. That also finds one whose record has been cleaned up.',
-        { maxBytes: maxSoughtBytes, mayBeEmpty: true },
-      ),
+      field.text('With the state `dead`, return only the job with this id.', {
+        maxBytes: maxSoughtBytes,
+        mayBeEmpty: true,
+      }),
     ),
+    id_prefix: field.optional(sought('With the state `dead`, return only the jobs whose ids begin like this.')),
     limit: field.optional(
       field.integer('The most jobs to return. A page also ends at about 1 MiB.', 1, maxPageSize),
       100,

@@ -69,7 +69,7 @@ export const jobNotFound = (stream: string): LogError =>
   new LogError('JOB_NOT_FOUND', `${stream} was never added, or has finished and been cleaned up`, {
     stream,
     outcome: 'not_done',
-    hint: 'Raise keepFinished. A dead job is still in jobs().',
+    hint: 'To keep finished jobs longer, raise keepFinished.',
   });
 
 export const jobCancelled = (stream: string): LogError =>

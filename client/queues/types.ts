@@ -189,7 +189,7 @@ export interface PreparedJob extends Append {
   readonly job: NonNullable<Append['job']>;
 }
 
-/** A handle for one job. Calls to a job that was never added, or has been cleaned up, fail with JOB_NOT_FOUND. */
+/** A handle for one job. Calls to a job that was never added, or has been cleaned up and is not counted as dead, fail with JOB_NOT_FOUND. */
 export interface Job<Result, Value = unknown> {
   readonly id: string;
   /** Waits for what the handler returns, by default without a timeout. Rejects with JOB_DEAD or JOB_CANCELLED. */

@@ -22,6 +22,5 @@ export function checkOf({ queue, id }: Subject, option?: string): string {
 export const notFound = ({ queue, id }: Subject): ExitError =>
   new ExitError(
     'failed',
-    `The queue ${queue} has no job ${visible(id, true)}. It was never added, or has finished and been cleaned up.\n` +
-      `A dead job outlasts its cleanup, and can still be retried. To find it: ${called} jobs ${queue} --list --state dead`,
+    `The queue ${queue} has no job ${visible(id, true)}. It was never added, or has finished and been cleaned up.`,
   );

@@ -57,7 +57,7 @@ const wordingsFor = (queue: string): Readonly<Record<string, Wording>> => ({
     hint: `Its name can be used again afterwards. If the deletion was interrupted, finish it: distributed-log jobs ${queue} --delete`,
   },
   JOB_NOT_FOUND: {
-    hint: `Check the id and the queue. To keep finished jobs longer, raise keepFinished in the workers' queue(). A dead job outlasts its cleanup, and can still be retried. To find it, use jobs({ state: 'dead' }), or: distributed-log jobs ${queue} --list --state dead`,
+    hint: `Check the id and the queue. To keep finished jobs longer, raise keepFinished in the workers' queue().`,
   },
   TOO_MANY_TAILS: {
     problem: 'too many calls are waiting for jobs at this node',

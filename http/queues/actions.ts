@@ -1,11 +1,10 @@
 /** `POST /v1/queues/NAME/retry`, `…/cancel` and `…/job/cancel` (R92). */
 
-import { HttpError, orThrow } from '../../api/errors.ts';
+import { orThrow } from '../../api/errors.ts';
 import * as api from '../../api/jobs.ts';
 import { asJob, isActive, queueNamed } from '../../database/reading/jobState.ts';
-import { storedStateOf, streamOf } from '../../database/schema/jobNames.ts';
+import { storedStateOf } from '../../database/schema/jobNames.ts';
 import type { ActionRequest } from '../../database/schema/jobRequests.ts';
-import { shortened } from '../../database/schema/limits.ts';
 import type { Group } from '../../database/table/groups/group.ts';
 import { bodyHashOf } from '../../protocol/dedup/keys.ts';
 import { objectIn } from '../../protocol/formats/json.ts';
@@ -20,6 +19,7 @@ import { replyTo } from '../streams/replies.ts';
 import { viewAt } from '../streams/views.ts';
 import { activeQueue } from './access.ts';
 import { choose, includesDead } from './choosing.ts';
+import { requireDeadJob } from './deadJobs.ts';
 import { cursorText, type Filter, parseCursor } from './filter.ts';
 import { beginStep } from './pacing.ts';
 import { streamsFor } from './reads.ts';
@@ -98,7 +98,10 @@ export const cancelJob = route(api.cancelJob, async ({ edge, ctx, params: { name
     const queue = group && isActive(group) ? { view, group } : await activeQueue(edge, name, view, timeoutMs);
     setHeaders(ctx, { 'Lamport-Time': queue.view.commit });
     const record = asJob(queue.view.table.named(api.recordToFind(name, id)));
-    if (!record) throw jobNotFound(streamOf(name, id));
+    if (!record) {
+      if (await requireDeadJob(streamsFor(edge, timeoutMs), queue, id)) return { state: 'dead' as const };
+      continue;
+    }
     const { state } = record.job;
     if (state === 'done' || state === 'cancelled') return { state };
     if (state === 'dying' || state === 'dead') return { state: 'dead' as const };
@@ -107,10 +110,5 @@ export const cancelJob = route(api.cancelJob, async ({ edge, ctx, params: { name
     if (countIn(reply) > 0) return { state: 'cancelled' as const };
   }
 });
-
-const jobNotFound = (stream: string): HttpError =>
-  new HttpError('JOB_NOT_FOUND', `${shortened(stream)} was never added, or has finished and been cleaned up`, {
-    stream: shortened(stream),
-  });
 
 export const countIn = (reply: string | null): number => Number(objectIn(reply ?? '').count ?? 0);

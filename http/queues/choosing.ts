@@ -16,7 +16,7 @@ import {
   type Table,
   tenantOf,
 } from '../../database/reading/jobState.ts';
-import { keyOf, prefixOf, storedStateOf } from '../../database/schema/jobNames.ts';
+import { prefixOf, storedStateOf } from '../../database/schema/jobNames.ts';
 import { type ChosenLetter, jobsInStep } from '../../database/schema/jobRequests.ts';
 import type { StreamId, StreamRow } from '../../database/schema/rows.ts';
 import type { Timer } from '../../database/schema/timers.ts';
@@ -24,7 +24,7 @@ import type { Group } from '../../database/table/groups/group.ts';
 import { nextAfter, rangeBelow } from '../../database/table/streams/streamMap.ts';
 import type { Lamport } from '../../protocol/epoch.ts';
 import { SkippingReader } from '../streams/reader.ts';
-import { findDeadJob, noContents, toReplay } from './deadJobs.ts';
+import { findDeadJob, idsOf, noContents, toReplay } from './deadJobs.ts';
 import type { Cursor, Filter } from './filter.ts';
 
 /** A step looks at this many rows for each job that it can take, so that it does not hold up the node (R76). */
@@ -162,8 +162,7 @@ async function chooseLetters(
     const discardsAll = filter.action === 'cancel' && !ids && filter.tenant === null;
     const found = discardsAll ? undefined : await findDeadJob(streams, { view, group }, message);
     const listed = found?.listed;
-    // The newer job may have been cleaned up since this one was listed under its spare id.
-    if (ids && !(listed && (ids.has(listed.id) || ids.has(keyOf(listed.spareRecord))))) continue;
+    if (ids && !(found && idsOf(found).some((id) => ids.has(id)))) continue;
     if (filter.tenant !== null && filter.tenant !== listed?.routing.tenant) continue;
     if (filter.action === 'cancel') letters.push({ offset, count, record: 0, contents: noContents });
     else if (found) letters.push(toReplay(message, found, trustsRecords));

@@ -35,6 +35,8 @@ export interface FeedEvent {
   readonly json: string;
 }
 
+export type Feed = Pick<JobFeed, 'mayHaveNews' | 'next' | 'close'>;
+
 export class JobFeed {
   /** Whether a commit has concerned the job since `next` last looked, or that has left events to read. */
   mayHaveNews = true;
@@ -90,8 +92,7 @@ export class JobFeed {
     const contents = await readContents(streams, snapshot);
     if (contents === 'outdated') this.mayHaveNews = true;
     if (contents === 'outdated') return events;
-    const end = objectJson<Event>({ type: 'end' }, { status: oneLine(jobJson(snapshot, contents, false)) });
-    return [...events, { offset: undefined, json: end }];
+    return [...events, endEvent(jobJson(snapshot, contents, false))];
   }
 
   async #readProgress(streams: StreamsFacade, { view, progress: row }: Snapshot, upTo: Lamport) {
@@ -108,6 +109,19 @@ export class JobFeed {
     this.#changed();
   };
 }
+
+/** `status` is JSON. */
+const endEvent = (status: string): FeedEvent => ({
+  offset: undefined,
+  json: objectJson<Event>({ type: 'end' }, { status: oneLine(status) }),
+});
+
+/** The feed of a job of which only its status is left. */
+export const endedFeed = (status: string): Feed => ({
+  mayHaveNews: true,
+  next: async () => [endEvent(status)],
+  close() {},
+});
 
 /** `value` is JSON. */
 const eventAt = (offset: Lamport, fields: Omit<Event, 'offset'>, value?: string) => ({

@@ -2,15 +2,14 @@
 
 import type { job as jobShape } from '../../api/jobStatus.ts';
 import type { TypeOf } from '../../api/schema/shapes.ts';
-import type { DeadJob } from '../../database/decide/jobs/letters.ts';
 import { type Outcome, originOf, textOf } from '../../database/reading/jobMessages.ts';
 import type { JobRow, JobStatus } from '../../database/reading/jobState.ts';
 import { isJson, offsetText, timeText } from '../../database/schema/envelopes.ts';
 import { noReason } from '../../database/schema/groupRows.ts';
 import { folderOf, keyOf, placeOf } from '../../database/schema/jobNames.ts';
 import type { EventEntry } from '../../database/schema/stepEntries.ts';
-import type { Lamport } from '../../protocol/epoch.ts';
 import { membersIn, membersOf, parsed } from '../../protocol/formats/json.ts';
+import type { FoundDeadJob } from './deadJobs.ts';
 import { objectJson, type TextsOf } from './objectJson.ts';
 import type { Contents, Snapshot } from './snapshots.ts';
 
@@ -91,19 +90,33 @@ export function jobJson(
   );
 }
 
-export function deadJobJson(job: DeadJob, letter: Lamport, record: JobRow | undefined): string {
+export const deadEndingOf = ({
+  listed: { failures, error },
+}: FoundDeadJob): TextsOf<Pick<Job, 'failures' | 'error'>> => ({
+  failures,
+  error: error === 'null' ? JSON.stringify(noReason) : error,
+});
+
+export function deadJobJson(found: FoundDeadJob, withValue = true): string {
+  const { listed: job, letter, record } = found;
   const message = membersOf(job.message);
   return objectJson<Job>(
-    { id: job.id, state: 'dead', letter: offsetText(letter), ...job.routing, ...stepFieldsOf(record, message) },
+    {
+      id: job.id,
+      state: 'dead',
+      letter: offsetText(letter),
+      cleaned_up: !record || undefined,
+      ...job.routing,
+      ...stepFieldsOf(record, message),
+    },
     {
       added_at: job.addedAt,
       due: job.due,
-      failures: job.failures,
-      error: job.error === 'null' ? JSON.stringify(noReason) : job.error,
+      ...deadEndingOf(found),
       attempts: `[${job.attempts}]`,
       ...optionsIn(message),
       ...(job.line && folderOf(job.line) === 'schedules' && { schedule: JSON.stringify(keyOf(job.line)) }),
-      value: message?.get('value'),
+      value: withValue ? message?.get('value') : undefined,
     },
   );
 }

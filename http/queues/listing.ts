@@ -17,7 +17,8 @@ import {
   shownStateOf,
   tenantOf,
 } from '../../database/reading/jobState.ts';
-import { keyOf, noJobs, prefixOf, type ShownState, storedStateOf } from '../../database/schema/jobNames.ts';
+import type { StreamMessage } from '../../database/reading/reading.ts';
+import { noJobs, prefixOf, type ShownState, storedStateOf } from '../../database/schema/jobNames.ts';
 import type { StreamRow } from '../../database/schema/rows.ts';
 import { nextAfter, rangeBelow } from '../../database/table/streams/streamMap.ts';
 import type { Lamport } from '../../protocol/epoch.ts';
@@ -27,7 +28,7 @@ import { pieceBytes } from '../load/limits.ts';
 import { type Input, JsonText, route } from '../routing/route.ts';
 import { SkippingReader } from '../streams/reader.ts';
 import { type Queue, readyQueue } from './calls.ts';
-import { findDeadJob } from './deadJobs.ts';
+import { type FoundDeadJob, findDeadJob, findLettersByPrefix, idsOf } from './deadJobs.ts';
 import { deadJobJson, jobJson } from './jobJson.ts';
 import {
   type Cursor,
@@ -40,7 +41,7 @@ import {
 } from './listingCursor.ts';
 import { readPiece } from './pieces.ts';
 import { finishRead, queueToRead, streamsFor } from './reads.ts';
-import { readContents, snapshotOf } from './snapshots.ts';
+import { lastOf, readContents, snapshotOf } from './snapshots.ts';
 
 const maxExaminedRows = 2_000;
 /** This holds about a page of small letters. */
@@ -48,6 +49,11 @@ const letterReadBytes = 64 * 1024;
 
 interface Page {
   readonly jobs: readonly string[];
+  readonly next: Cursor | null;
+}
+
+interface LetterPage {
+  readonly dead: readonly FoundDeadJob[];
   readonly next: Cursor | null;
 }
 
@@ -59,14 +65,16 @@ interface PageStart {
 
 export const listJobs = route(api.listJobs, async (input) => {
   const { edge, ctx, turn, params, query } = input;
-  const { state, tenant, id, limit } = query;
-  if (id !== undefined && state !== 'dead') throw invalid('id needs state=dead; for any other job, use /job');
-  const listing: Listing = { queue: params.name, state, tenant, id, limit };
+  const { state, tenant, id, id_prefix: idPrefix, limit } = query;
+  if ((id ?? idPrefix) !== undefined && state !== 'dead')
+    throw invalid('a search by id needs state=dead; for any other job, use /job');
+  const listing: Listing = { queue: params.name, state, tenant, id, idPrefix, limit };
   const { streams, queue, cursor } = await pageStartOf(input, listing);
-  const { jobs, next } = await (isAmongRecords(cursor)
+  const page = await (isAmongRecords(cursor)
     ? recordPage(turn, streams, queue, listing, cursor)
     : letterPage(streams, queue, listing, cursor));
-  const cursorJson = JSON.stringify(next && cursorText(listing, next));
+  const jobs = 'dead' in page ? page.dead.map((found) => deadJobJson(found)) : page.jobs;
+  const cursorJson = JSON.stringify(page.next && cursorText(listing, page.next));
   return finishRead(edge, ctx, new JsonText(`{"jobs":[${jobs}],"cursor":${cursorJson}}`));
 });
 
@@ -74,19 +82,19 @@ export const listJobs = route(api.listJobs, async (input) => {
 export const countJobs = route(api.countJobs, async (input) => {
   const { edge, ctx, params, query } = input;
   const { state, tenant } = query;
-  const listing: Listing = { queue: params.name, state, tenant, id: undefined, limit: Infinity };
+  const listing: Listing = { queue: params.name, state, tenant, limit: Infinity };
   const { streams, queue, cursor } = await pageStartOf(input, listing);
   const page = isAmongRecords(cursor)
     ? chooseRecords(queue, listing, cursor)
     : await letterPage(streams, queue, listing, cursor);
-  const { length } = 'records' in page ? page.records : page.jobs;
+  const { length } = 'records' in page ? page.records : page.dead;
   const counts = query.by_state ? countByState(queue, page) : undefined;
   return finishRead(edge, ctx, { count: length, counts, cursor: page.next && cursorText(listing, page.next) });
 });
 
-function countByState({ view, group }: Queue, page: Page | { records: JobRow[] }): Record<ShownState, number> {
+function countByState({ view, group }: Queue, page: LetterPage | { records: JobRow[] }): Record<ShownState, number> {
   const counts = noJobs();
-  if ('jobs' in page) counts.dead = page.jobs.length;
+  if ('dead' in page) counts.dead = page.dead.length;
   else for (const record of page.records) counts[shownStateOf(view.table, group, record)]++;
   return counts;
 }
@@ -168,25 +176,44 @@ async function recordPage(
 
 async function letterPage(
   streams: StreamsFacade,
-  { view, group }: Queue,
-  { tenant, id, limit }: Listing,
+  queue: Queue,
+  listing: Listing,
+  range: LetterRange,
+): Promise<LetterPage> {
+  const dead: FoundDeadJob[] = [];
+  const { upTo } = range;
+  let bytes = 0;
+  for await (const letter of lettersIn(streams, queue, listing, range)) {
+    const found = await findDeadJob(streams, queue, letter);
+    if (found && isListed(found, listing)) dead.push(found);
+    bytes += letter.value.length;
+    if ((dead.length === listing.limit || bytes >= pieceBytes) && letter.offset < upTo)
+      return { dead, next: { after: letter.offset, upTo } };
+  }
+  return { dead, next: null };
+}
+
+function isListed(found: FoundDeadJob, { tenant, id, idPrefix = '' }: Listing): boolean {
+  const { routing, id: ownId } = found.listed;
+  if (id !== undefined && !idsOf(found).includes(id)) return false;
+  return ownId.startsWith(idPrefix) && (tenant === undefined || tenant === routing.tenant);
+}
+
+async function* lettersIn(
+  streams: StreamsFacade,
+  queue: Queue,
+  { idPrefix }: Listing,
   { after, upTo }: LetterRange,
-): Promise<Page> {
-  const jobs: string[] = [];
+): AsyncIterable<StreamMessage> {
+  const { view, group } = queue;
   const dead = findDeadLetterRow(view.table, group);
-  if (!dead) return { jobs, next: null };
+  if (!dead) return;
+  if (idPrefix) {
+    for (const offset of await findLettersByPrefix(streams, queue, idPrefix))
+      if (offset > after && offset <= upTo) yield* await lastOf(streams, view, dead, 1, offset);
+    return;
+  }
   const from = Math.max(after, dead.id, dead.cut.offset, group.letters.passed.offset);
   const reader = new SkippingReader(streams, view, { ...dead, tail: Math.min(dead.tail, upTo) }, from, letterReadBytes);
-  for (let bytes = 0; !reader.isUpToDate;) {
-    const letters = orThrow(await reader.next());
-    for (const { offset, count, value } of letters) {
-      const { listed: job, record } = (await findDeadJob(streams, { view, group }, { offset, count, value })) ?? {};
-      const hasId = job && (id === undefined || id === job.id || id === keyOf(job.spareRecord));
-      if (hasId && (tenant ?? job.routing.tenant) === job.routing.tenant) jobs.push(deadJobJson(job, offset, record));
-      bytes += value.length;
-      if ((jobs.length === limit || bytes >= pieceBytes) && offset < upTo)
-        return { jobs, next: { after: offset, upTo } };
-    }
-  }
-  return { jobs, next: null };
+  while (!reader.isUpToDate) yield* orThrow(await reader.next());
 }

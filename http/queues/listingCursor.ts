@@ -26,8 +26,9 @@ export interface Listing {
   readonly queue: string;
   readonly state: ShownState | undefined;
   readonly tenant: string | undefined;
-  /** Finds a dead job whose record has been cleaned up. */
-  readonly id: string | undefined;
+  /** These two are only for dead jobs. */
+  readonly id?: string | undefined;
+  readonly idPrefix?: string | undefined;
   readonly limit: number;
 }
 

@@ -13,8 +13,9 @@ import { requireNeeds } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
 import type { Exchange } from '../exchange.ts';
 import { answered, JsonText, route } from '../routing/route.ts';
-import { readyQueue } from './calls.ts';
-import { endingOf } from './jobJson.ts';
+import { type Queue, readyQueue } from './calls.ts';
+import { findDeadJobById, hasRecordNow } from './deadJobs.ts';
+import { deadEndingOf, endingOf } from './jobJson.ts';
 import { type FinishedJob, JobWait } from './jobWait.ts';
 import { objectJson } from './objectJson.ts';
 import { readPiece } from './pieces.ts';
@@ -27,12 +28,18 @@ export const awaitJobs = route(api.awaitJobs, async ({ edge, ctx, turn, params, 
   const finished = await waitForJobs(edge, ctx, params.name, body.ids, query);
   if (ctx.hasLeft) return answered;
   const streams = turn.counting(streamsFor(edge, query.timeout));
+  const queue = (): Queue => orThrow(readyQueue(edge, params.name));
   const outcomes = await readPiece(
     turn,
-    [...finished],
-    ([, job]) => job?.record.bytes ?? 0,
-    ([id, job]) => outcomeJson(streams, id, job),
+    [...finished].filter((entry): entry is [string, FinishedJob] => entry[1] !== null),
+    ([, job]) => job.record.bytes,
+    async ([id, job]) => (await outcomeJson(streams, id, job)) ?? outcomeInLetter(streams, queue(), id),
   );
+  // The sizes of letters are not known beforehand, so they are read one at a time.
+  for (const [id, job] of finished) {
+    const outcome = job ? undefined : await outcomeInLetter(streams, queue(), id);
+    if (outcome && !hasRecordNow(streams, queue(), id)) outcomes.push(outcome);
+  }
   return finishRead(edge, ctx, new JsonText(`{"outcomes":[${outcomes}]}`));
 });
 
@@ -81,8 +88,12 @@ async function watchJobs(
   return wait.finished;
 }
 
-async function outcomeJson(streams: StreamsFacade, id: string, job: FinishedJob | null): Promise<string> {
-  if (!job) return JSON.stringify({ id, state: 'unknown' } satisfies Outcome);
+async function outcomeInLetter(streams: StreamsFacade, queue: Queue, id: string): Promise<string> {
+  const dead = await findDeadJobById(streams, queue, id);
+  return objectJson<Outcome>({ id, state: dead ? 'dead' : 'unknown' }, dead ? deadEndingOf(dead) : {});
+}
+
+async function outcomeJson(streams: StreamsFacade, id: string, job: FinishedJob): Promise<string | undefined> {
   const { record, status, last } = job;
   const state = status.state as Outcome['state'];
   if (state === 'cancelled' || isOpen(record.job))
@@ -90,5 +101,5 @@ async function outcomeJson(streams: StreamsFacade, id: string, job: FinishedJob 
   const handed = last && outcomeIn(last);
   const outcome = handed?.state === state ? handed : await readOutcome(streams, job);
   // If the outcome has been removed, the job must not look as if it had succeeded without a result.
-  return outcome ? objectJson<Outcome>({ id, state }, endingOf(status, outcome)) : outcomeJson(streams, id, null);
+  return outcome && objectJson<Outcome>({ id, state }, endingOf(status, outcome));
 }

@@ -8,19 +8,22 @@ import { outputOf, usedShareOf } from '../../database/reading/jobOutput.ts';
 import { jobAt } from '../../database/reading/jobState.ts';
 import { offsetText, parseOffset } from '../../database/schema/envelopes.ts';
 import { formatOutput, formatReset } from '../../database/schema/outputEntries.ts';
+import type { Lamport } from '../../protocol/epoch.ts';
 import { oneLine } from '../../protocol/formats/json.ts';
 import { formatOfOutput } from '../../protocol/formats/logFormats.ts';
 import { begin, eventStreamType } from '../answer/answer.ts';
 import { ResponseStream } from '../answer/responseStream.ts';
 import type { Edge } from '../edge.ts';
+import type { Exchange } from '../exchange.ts';
 import { errorFor } from '../groups/calls.ts';
 import { answered, JsonText, route } from '../routing/route.ts';
 import { commit } from '../streams/calls.ts';
-import { noSuchJob } from './access.ts';
 import { findQueue, readyQueue } from './calls.ts';
-import { type FeedEvent, JobFeed } from './jobFeed.ts';
+import { requireDeadJob } from './deadJobs.ts';
+import { endedFeed, type Feed, type FeedEvent, JobFeed } from './jobFeed.ts';
 import { finishRead, queueToRead, streamsFor } from './reads.ts';
 import { recordNamed } from './snapshots.ts';
+import { readableDeadJobJson } from './status.ts';
 
 /** How soon an `EventSource` reconnects. Its own default is several seconds. */
 const retryMs = 500;
@@ -58,14 +61,10 @@ export const followJob = route(api.followJob, async ({ edge, ctx, turn, params: 
   const read = { consistency: query.consistency, timeout: defaultTimeoutMs };
   const { view } = await queueToRead(edge, ctx, name, read, [id]);
   if (after > view.commit) await queueToRead(edge, ctx, name, { ...read, consistency: 'linearizable' });
-  const queue = orThrow(readyQueue(edge, name));
-  const record = recordNamed(queue, recordToFind(name, id));
-  if (!record) throw noSuchJob(name, id);
-  const refusalToWait = liveCalls.refusalAt(limits.maxLiveReaders);
-  if (refusalToWait && live === 'sse') throw refusalToWait;
 
   const response = new ResponseStream(edge, ctx);
-  const feed = new JobFeed(edge, ctx, queue, record, after, () => response.wake());
+  const feed = await openFeed(edge, ctx, name, id, after, () => response.wake());
+  const refusalToWait = liveCalls.refusalAt(limits.maxLiveReaders);
   let isOver = false;
   const end = (): void => {
     isOver = true;
@@ -85,6 +84,7 @@ export const followJob = route(api.followJob, async ({ edge, ctx, turn, params: 
       }
       return finishRead(edge, ctx, new JsonText(`{"events":[${events.map(({ json }) => json)}]}`));
     }
+    if (refusalToWait) throw refusalToWait;
     begin(ctx, 200, eventStreamType, ['X-Accel-Buffering', 'no']);
     if (ctx.method === 'HEAD') end();
     else await response.write(`retry: ${retryMs}\n\n`);
@@ -100,6 +100,23 @@ export const followJob = route(api.followJob, async ({ edge, ctx, turn, params: 
     leave?.();
   }
 });
+
+async function openFeed(
+  edge: Edge,
+  ctx: Exchange,
+  name: string,
+  id: string,
+  after: Lamport,
+  changed: () => void,
+): Promise<Feed> {
+  for (;;) {
+    const queue = orThrow(readyQueue(edge, name));
+    const record = recordNamed(queue, recordToFind(name, id));
+    if (record) return new JobFeed(edge, ctx, queue, record, after, changed);
+    const dead = await requireDeadJob(streamsFor(edge, defaultTimeoutMs), queue, id);
+    if (dead) return endedFeed(readableDeadJobJson(edge, ctx, dead, false));
+  }
+}
 
 /** Resolves with whether the response is to end. After an error it does, and the client gets that error when it reconnects. */
 async function sendNext(

@@ -10,9 +10,9 @@ import type { Edge } from '../edge.ts';
 import type { Exchange } from '../exchange.ts';
 import { waitForLetters } from '../groups/deaths.ts';
 import { answered, JsonText, route } from '../routing/route.ts';
-import { noSuchJob } from './access.ts';
 import { type Queue, readyQueue } from './calls.ts';
-import { jobJson } from './jobJson.ts';
+import { type FoundDeadJob, requireDeadJob } from './deadJobs.ts';
+import { deadJobJson, jobJson } from './jobJson.ts';
 import { waitForJobs } from './outcomes.ts';
 import { finishRead, queueToRead, streamsFor } from './reads.ts';
 import { readContents, recordNamed, type Snapshot, snapshotOf } from './snapshots.ts';
@@ -24,7 +24,11 @@ export const getJob = route(api.getJob, async ({ edge, ctx, turn, params: { name
   for (let hasAwaitedLetter = false; !ctx.hasLeft;) {
     const queue = orThrow(readyQueue(edge, name));
     const record = recordNamed(queue, api.recordToFind(name, id));
-    if (!record) throw noSuchJob(name, id);
+    if (!record) {
+      const dead = await requireDeadJob(turn.counting(streamsFor(edge, timeout)), queue, id);
+      if (dead) return finishRead(edge, ctx, new JsonText(readableDeadJobJson(edge, ctx, dead, query.value)));
+      continue;
+    }
     // A dead job without a letter would look discarded. If the letter is late, the job is still shown.
     if (record.job.state === 'dying' && !hasAwaitedLetter) {
       turn.pass();
@@ -39,6 +43,12 @@ export const getJob = route(api.getJob, async ({ edge, ctx, turn, params: { name
   }
   return answered;
 });
+
+/** A letter shows what the record has shown, so the right to read the record is enough. The tries need their own right. */
+export function readableDeadJobJson({ access }: Edge, ctx: Exchange, dead: FoundDeadJob, withValue: boolean): string {
+  const hidesTries = access.refusalOf(ctx, [`read=${siblingOf(dead.listed.record, 'attempts')}`]);
+  return deadJobJson(hidesTries ? { ...dead, listed: { ...dead.listed, attempts: [] } } : dead, withValue);
+}
 
 /** A token may have the right to read only the job's record. That holds an error only once the job is dead. */
 export function readableSnapshotOf({ access }: Edge, ctx: Exchange, queue: Queue, record: JobRow): Snapshot {

@@ -21,6 +21,7 @@ import { denialToAppend } from '../streams/transactions.ts';
 import { activeQueue, noSuchJob } from './access.ts';
 import { newIdFor } from './adding.ts';
 import { declareQueue, findQueue, readyQueue } from './calls.ts';
+import { requireDeadJob } from './deadJobs.ts';
 import { appendForEvent, appendsForStep, parseAppends } from './newStep.ts';
 import { finishRead, queueToRead, streamsFor } from './reads.ts';
 import { lastOf, recordNamed } from './snapshots.ts';
@@ -33,8 +34,8 @@ export const listSteps = route(api.listSteps, async ({ edge, ctx, turn, params: 
   while (!ctx.hasLeft) {
     const queue = orThrow(readyQueue(edge, name));
     const record = recordNamed(queue, recordToFind(name, query.id));
-    if (!record) throw noSuchJob(name, query.id);
-    const row = stepsOf(queue.view.table, record);
+    if (!record && !(await requireDeadJob(turn.counting(streamsFor(edge, query.timeout)), queue, query.id))) continue;
+    const row = record && stepsOf(queue.view.table, record);
     if (!row) return finishRead(edge, ctx, { steps: [], count: 0 });
     await turn.expect(row.bytes);
     const listed = await listStepsAfter(turn.counting(streamsFor(edge, query.timeout)), queue.view, row, query.after);

@@ -35,6 +35,9 @@ async function getThrough({ log, cluster, open }: QueuesWorld, language: 'en' | 
   await see(page, w.failedTries('46'));
   assert.match(await page.locator('.job-activity tbody tr').innerText(), /^RangeError: 503 for order \d+.*\s46$/s);
 
+  await page.getByLabel(w.jobId).fill('bill-45');
+  await page.locator('.job-search').getByRole('link', { name: 'bill-45' }).waitFor();
+
   await page.locator('.examples a').first().click();
   await page.locator('.job-tries', { hasText: /biller.*at chargeCard.*<img src=x/s }).waitFor();
   assert.is(await page.locator('main img').count(), 0);

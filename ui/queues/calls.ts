@@ -5,6 +5,7 @@ import type { getJob, listJobs } from '../../api/jobs.ts';
 import type { getQueueActivity } from '../../api/queues.ts';
 import type { JobCounts, JobState } from '../../client/index.ts';
 import type { JobCount, QueueDeletionBody, QueueDeletionStep, QueueJson } from '../../client/wire.ts';
+import { errorCode } from '../../protocol/unknown.ts';
 import { call, list } from '../api.ts';
 
 /** With these, the nodes do not know the states of a queue's jobs, and the pages fall back on its group (fromStreams/). */
@@ -51,7 +52,7 @@ export type Page = AnswerOf<typeof listJobs>;
 /** The node's pages can be short or empty, so this goes on until it has `limit` jobs. The first page has the cursor ''. */
 export async function pageOf(
   queue: string,
-  { state, tenant, id }: Filter,
+  { state, tenant, idPrefix }: Filter & { readonly idPrefix?: string },
   from: string,
   limit: number,
   signal: AbortSignal,
@@ -59,12 +60,33 @@ export async function pageOf(
   const jobs: ListedJob[] = [];
   let cursor: string | null = from;
   while (cursor !== null && jobs.length < limit) {
-    const query = { state, tenant: tenant || undefined, id, limit: limit - jobs.length, ...continuing(cursor) };
+    const query = {
+      state,
+      tenant: tenant || undefined,
+      id_prefix: idPrefix,
+      limit: limit - jobs.length,
+      ...continuing(cursor),
+    };
     const page: Page = await call('GET /v1/queues/:name/jobs', { params: { name: queue }, query, signal });
     jobs.push(...page.jobs);
     cursor = page.cursor;
   }
   return { jobs, cursor };
+}
+
+/** The ids of the dead jobs that begin like this. A queue whose states the nodes do not know has none. */
+export async function findDeadIds(
+  queue: string,
+  idPrefix: string,
+  limit: number,
+  signal: AbortSignal,
+): Promise<string[]> {
+  try {
+    return (await pageOf(queue, { state: 'dead', idPrefix }, '', limit, signal)).jobs.map(({ id }) => id);
+  } catch (error) {
+    if (lacksStates(error as object) || errorCode(error) === 'QUEUE_DELETING') return [];
+    throw error;
+  }
 }
 
 /** One step of retrying or cancelling. Its state makes sure that a job which has moved on is left alone. */

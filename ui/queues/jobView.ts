@@ -1,9 +1,8 @@
 /** Reads what the page of a job shows. The nodes decide the job's state, and its group only adds details to the reason. */
 
 import { streamOf } from '../../database/schema/jobNames.ts';
-import { may } from '../access.ts';
 import { call } from '../api.ts';
-import { lacksStates, pageOf } from './calls.ts';
+import { lacksStates } from './calls.ts';
 import { joinedViewOf } from './fromStreams/joinedView.ts';
 import { reasonOfJob, type ShownJob } from './jobs.ts';
 import { type JobView, nextJobIn, standingIn } from './reads.ts';
@@ -18,10 +17,7 @@ export async function viewOf(queue: string, id: string, signal: AbortSignal, bef
     throw error;
   });
   if (!job) return { ...(await joinedViewOf(queue, id, signal, before)), isJoined: true };
-  if (job.state === 'unknown' && seesGroupOf(queue) && may(`read=dead/${queue}`)) {
-    const { jobs } = await pageOf(queue, { state: 'dead', id }, '', 1, signal);
-    return { job: jobs[0] ?? job, hasOnlyLetter: true };
-  }
+  if (job.cleaned_up) return { job, hasOnlyLetter: true };
   if (!['waiting', 'running', 'retrying'].includes(job.state)) return { job };
   const stream = deliveringStreamOf(queue, id, job);
   const group = await standingIn(queue, stream, signal);

@@ -2,9 +2,11 @@
 
 import { useState } from 'preact/hooks';
 import { keyOf, streamOf } from '../../database/schema/jobNames.ts';
+import { may } from '../access.ts';
 import { queueLink } from '../consumers/kinds.ts';
 import { Progress } from '../consumers/parts.tsx';
 import { usePolled } from '../usePolled.ts';
+import { findDeadIds } from './calls.ts';
 import { idOf } from './jobs.ts';
 import { JobLink, words } from './parts.tsx';
 import { listStreams, seesGroupOf } from './streams.ts';
@@ -18,7 +20,10 @@ type Found = { readonly queue: string; readonly id: string };
 async function find(queue: string, text: string, signal: AbortSignal): Promise<Found[]> {
   // Five of the lines may be the folders of the helper streams.
   const lines = await listStreams({ prefix: streamOf(queue, text), delimiter: '/', limit: shownJobs + 6 }, signal);
-  return lines.flatMap(({ stream }) => (stream ? { queue, id: keyOf(stream) } : []));
+  const ids = lines.flatMap(({ stream }) => (stream ? keyOf(stream) : []));
+  // A dead job outlives its stream.
+  const deadIds = text && may(`read=dead/${queue}`) ? await findDeadIds(queue, text, shownJobs + 1, signal) : [];
+  return [...new Set([...ids, ...deadIds])].map((id) => ({ queue, id }));
 }
 
 /** With `listsAll`, an empty search shows the first jobs. */

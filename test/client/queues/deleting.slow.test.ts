@@ -207,18 +207,19 @@ test('the signal of a running job aborts long before its next renewal', async (l
   }
 });
 
-test('the error for a dead job that has been cleaned up says where it is', async (log) => {
+test('a dead job that has been cleaned up answers all calls until it is discarded', async (log) => {
   const queue = log.queue('q');
   queue.work(() => Promise.reject(new PermanentFailure('no use')));
   const job = await queue.add(1);
   await log.advance(48 * hourMs);
-  const { code, hint } = await failureOf(job.result());
-  assert.equal([code, await job.status()], ['JOB_NOT_FOUND', { state: 'unknown' }]);
-  assert.match(`${hint}`, "jobs({ state: 'dead' }), or: distributed-log jobs q --list --state dead");
-  assert.equal(
-    (await all(queue.jobs({ state: 'dead' }))).map(({ id }) => id),
-    [job.id],
-  );
+  assert.equal(await log.listStreams({ prefix: 'jobs/q/' }), []);
+  const dead = { state: 'dead', failures: 1, error: 'no use' };
+  assert.equal([await job.status(), await job.cancel(), await job.progress()], [dead, false, undefined]);
+  assert.is((await failureOf(job.result())).code, 'JOB_DEAD');
+  assert.equal(await all(queue.jobs({ state: 'dead' })), [await job.describe()]);
+  assert.equal(await all(job.follow()), [{ type: 'end', status: dead }]);
+  await queue.cancel({ state: 'dead' });
+  assert.equal([(await failureOf(job.result())).code, await job.status()], ['JOB_NOT_FOUND', { state: 'unknown' }]);
 });
 
 Deleting.run();

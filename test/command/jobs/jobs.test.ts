@@ -43,6 +43,7 @@ test('--clean deletes finished and cancelled jobs, and spares open ones and dead
   assert.is(await printed(user, 'jobs mail --clean'), 'Deleted 3 records of finished jobs.\n');
   const left = (await printed(user, 'jobs mail --list --json')).trim().split('\n');
   assert.equal(left.map((line) => JSON.parse(line).id).sort(), ['dead', 'delayed', 'inLine', 'waiting']);
+  assert.match(await printed(user, 'jobs mail dead'), /^The job dead is dead/);
 });
 
 test('the letter of a discarded job stays until group --clean, and the commands say so', async (user, log) => {

@@ -60,7 +60,7 @@ test('has dead jobs after their cleanup, newest first, and does not count a repl
     await queue.kill();
     await cluster.advance(10_000);
   }
-  assert.is(errorOf(await queue.call('GET', '/job?id=b')), '404 JOB_NOT_FOUND');
+  assert.is((await queue.status('b')).cleaned_up, true);
   assert.equal(await queue.ids('state=dead&id=b'), ['b']);
   assert.is(errorOf(await queue.call('GET', '/jobs?id=b')), '400 PARAMETER_INVALID');
   assert.equal(failuresOf(await queue.get('/activity')), ['b: no', 'a: no']);

@@ -25,6 +25,38 @@ test('pages list each job once, with the dead ones last', async ([node]) => {
   }
 });
 
+test('a dead job has its status after its cleanup, for as long as it is counted', async ([node], cluster) => {
+  const queue = new QueueCalls(node, 'counted');
+  await queue.put({ keep_finished: { seconds: 0 } });
+  for (const [id, error] of [
+    ['a/1', 'older'],
+    ['a/1', 'newer'],
+    ['b', 'other'],
+  ] as const) {
+    await queue.add(id);
+    await queue.run('/fail', { error, permanent: true });
+    await cluster.advance(10_000);
+  }
+  const [older, newer] = await queue.ids('state=dead&id_prefix=a/&limit=1');
+  assert.equal(
+    [newer, (await queue.status(older)).error, (await queue.status(newer)).error],
+    ['a/1', 'older', 'newer'],
+  );
+  assert.equal((await queue.post('/outcomes', { ids: ['b', 'c'] })).outcomes, [
+    { id: 'b', state: 'dead', failures: 1, error: 'other' },
+    { id: 'c', state: 'unknown' },
+  ]);
+  const status = await queue.get('/job?id=b&wait=true');
+  assert.equal([status.state, status.value], ['dead', undefined]);
+  assert.equal(await queue.get('/job/events?id=b&live=long-poll'), { events: [{ type: 'end', status }] });
+  assert.equal(await queue.get('/steps?id=b'), { steps: [], count: 0 });
+  assert.equal(await queue.post('/job/cancel', { id: 'b' }), { state: 'dead' });
+
+  assert.is(await queue.act('/cancel', { state: 'dead', ids: [newer] }), 1);
+  assert.is(errorOf(await queue.call('GET', '/job?id=a/1')), '404 JOB_NOT_FOUND');
+  assert.equal(await queue.ids('state=dead&id_prefix=a'), [older]);
+});
+
 test('a page is bounded in its bytes, and in the jobs that it examines', async ([node]) => {
   const queue = new QueueCalls(node, 'bounds');
   for (const id of 'abcd') await queue.add(id, { value: 'x'.repeat(600_000), tenant: 'acme' });
@@ -47,8 +79,8 @@ test(
     const status = await queue.get('/job?id=a&value=true');
     await cluster.advance(10_000);
     await trimAll(node);
-    assert.is(errorOf(await queue.call('GET', '/job?id=a')), '404 JOB_NOT_FOUND');
-    assert.equal(await queue.pages('state=dead'), [[status]]);
+    const cleaned = { ...status, cleaned_up: true };
+    assert.equal([await queue.get('/job?id=a&value=true'), await queue.pages('state=dead')], [cleaned, [[cleaned]]]);
     assert.is(await queue.act('/retry', { state: 'dead', tenant: 'acme' }), 1);
     const again = await queue.status('a');
     for (const name of ['tenant', 'priority', 'sequence', 'headers', 'added_at'])

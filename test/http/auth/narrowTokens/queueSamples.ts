@@ -174,7 +174,7 @@ function readSamples({ jobCursor }: Scene): readonly Sample[] {
     sample(watching, `GET ${mail}/count?by_state=true`),
     sample(listing, `GET ${mail}/jobs`),
     sample(listing, `GET ${mail}/jobs?limit=2&cursor=${jobCursor}`),
-    sample(listing, `GET ${mail}/jobs?state=dead&id=job-dead&tenant=acme`),
+    sample(listing, `GET ${mail}/jobs?state=dead&id=job-dead&id_prefix=job&tenant=acme`),
     ...jobStates.map((state) => sample(state === 'dead' ? listing : watching, `GET ${mail}/jobs?state=${state}`)),
     ...jobStates.map((state) => sample(watching, `GET ${mail}/count?state=${state}&tenant=acme`)),
     sample(watching, `GET ${mail}/count?cursor=${jobCursor}`),

@@ -85,15 +85,18 @@ export class Model {
   /** What an id has stood for since then. It includes undefined if the id has been unknown. */
   viewsOf(id: string, since: number): (View | undefined)[] {
     const jobs = [...this.jobs.values()].filter((job) => id.startsWith(job.id));
+    // A dead job outlives its record. But until the nodes are in charge, the library finds only records.
+    const isKnown = ({ hasRecord, isCounted, isDisplaced }: View): boolean => hasRecord || (isCounted && !isDisplaced);
     const views = jobs.flatMap(({ history }) =>
-      history.filter((view) => view.to >= since && view.name === id && view.hasRecord),
+      history.filter((view) => view.to >= since && view.name === id && isKnown(view)),
     );
     views.sort((a, b) => a.from - b.from);
     const isKept = views.some(({ from }) => from < since) && views.at(-1)?.to === Infinity;
     const isUnbroken = views.every(
       (view, i) => i === 0 || (views[i - 1]?.to === view.from && views[i - 1]?.job === view.job),
     );
-    return isKept && isUnbroken ? views : [...views, undefined];
+    const mayBeMissed = since <= this.ownedAt && views.some(({ hasRecord }) => !hasRecord);
+    return isKept && isUnbroken && !mayBeMissed ? views : [...views, undefined];
   }
 
   wrote({ steps, tag }: LoggedWrite): void {
