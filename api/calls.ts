@@ -16,7 +16,7 @@ import { messageCalls } from './messages.ts';
 import { getMetrics } from './metrics.ts';
 import { outputCalls } from './output.ts';
 import { putQueue, queueControlCalls } from './queueControls.ts';
-import { deleteQueue } from './queueDeletion.ts';
+import { countRelatives, deleteQueue } from './queueDeletion.ts';
 import { queueCalls } from './queues.ts';
 import { restartJob } from './restart.ts';
 import { restoreGroups } from './restore.ts';
@@ -55,6 +55,7 @@ export const calls: readonly Call[] = [
   ...batchCalls,
   ...queueControlCalls,
   ...tenantCalls,
+  countRelatives,
   deleteQueue,
   // The node.
   ...healthCalls,

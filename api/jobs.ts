@@ -52,14 +52,22 @@ export const recordToFind = (queue: string, id: string): string => streamOf(queu
 export const soughtId = sought('The id of the job.');
 const soughtIds = (maxItems: number) => field.list('The ids of the jobs.', soughtId, { maxItems });
 
+const soughtError = sought('Only the retrying and dead jobs whose `error` contains this text. It is case-sensitive.');
+
 const nextCursor = shape.nullable(
   shape.text('Repeat the call with this `cursor` and the same filters, until it is null.'),
 );
+export const errorCount = shape.object('The jobs with one error.', {
+  error: shape.text('The error of their last failure.'),
+  count: shape.integer('The number of jobs.'),
+  id: shape.text('The id of one of them.'),
+});
 const jobCount = shape.named(
   'JobCount',
   shape.object('The result of one step.', {
     count: shape.integer('The number of jobs that this step has changed or counted.'),
     counts: shape.optional(shape.object('With `by_state`, the counted jobs in each state.', countByState)),
+    errors: shape.optional(shape.list('With `by_error`, the different errors of the counted jobs.', errorCount)),
     cursor: nextCursor,
   }),
 );
@@ -223,6 +231,7 @@ export const listJobs = call({
   query: {
     state: field.optional(shape.about('Return only the jobs in this state.', jobState)),
     tenant: field.optional(shape.about('Return only the jobs of this tenant.', jobTenant)),
+    error: field.optional(soughtError),
     id: field.optional(
       field.text('With the state `dead`, return only the job with this id.', {
         maxBytes: maxSoughtBytes,
@@ -252,17 +261,21 @@ export const countJobs = call({
   ...listing,
   id: 'countJobs',
   path: '/v1/queues/:name/count',
-  summary: { en: 'Count the jobs of a tenant', es: 'Contar los trabajos de un inquilino' },
+  summary: { en: 'Count the jobs that match a filter', es: 'Contar los trabajos que cumplen un filtro' },
   description:
     'Counts the jobs that a listing would return, in steps. Add up the counts until the cursor is null. ' +
-    'Without a tenant, `GET /v1/queues/NAME` is much cheaper.',
+    'For the states alone, `GET /v1/queues/NAME` is much cheaper. The errors of dead jobs need `read=dead/NAME`.',
   query: {
     state: field.optional(shape.about('Count only the jobs in this state.', jobState)),
     tenant: field.optional(shape.about('Count only the jobs of this tenant.', jobTenant)),
+    error: field.optional(soughtError),
+    by_error: field.optional(field.flag('With `true`, also return the count of each error.'), false),
     by_state: field.optional(field.flag('With `true`, also return the count of each state.'), false),
     cursor: field.optional(sought('The cursor of the previous step.')),
     ...readQuery,
   },
+  needsForInput: ({ params, query }) =>
+    includesDead(query) && (query.by_error || query.error) ? [`read=${deadLettersOf(params.name)}`] : [],
   answers: [jsonAnswer(200, 'One step.', jobCount, 'Lamport-Time')],
   examples: [{ path: `${mails}/count?state=waiting&tenant=acme`, status: 200, answer: { count: 0, cursor: null } }],
 });
@@ -270,16 +283,18 @@ export const countJobs = call({
 // ---------------------------------------------------------------------------------------- retrying and cancelling
 
 /** A mistake must never widen the filter, so none of its parts may be null. */
+export const filterFieldsFor = (action: ActionRequest['action']) => ({
+  state: field.optional(field.oneOf('The state of the jobs.', choicesFor(action))),
+  tenant: field.optional(sought('Whose jobs they are.')),
+  error: field.optional(soughtError),
+  ids: field.optional(soughtIds(maxJobsInStep)),
+});
+
 const filterFor = (action: ActionRequest['action']) =>
   field.object(
-    'Which jobs the call is about. A job must match all of `state`, `tenant` and `ids` that are given.',
-    {
-      state: field.optional(field.oneOf('The state of the jobs.', choicesFor(action))),
-      tenant: field.optional(sought('Whose jobs they are.')),
-      ids: field.optional(soughtIds(maxJobsInStep)),
-      cursor: field.nullish(sought('The cursor from the previous step.')),
-    },
-    atLeastOne('state', 'tenant', 'ids'),
+    'Which jobs the call is about. A job must match all of `state`, `tenant`, `error` and `ids` that are given.',
+    { ...filterFieldsFor(action), cursor: field.nullish(sought('The cursor from the previous step.')) },
+    atLeastOne('state', 'tenant', 'error', 'ids'),
   );
 
 const inSteps =

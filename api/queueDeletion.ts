@@ -1,9 +1,10 @@
-/** The call that deletes a queue. Pure. */
+/** The call that deletes a queue, and the one that says which other jobs that would end. Pure. */
 import { deadLettersOf } from '../database/schema/groupRows.ts';
 import { call } from './call.ts';
 import { jsonAnswer, jsonBody } from './content.ts';
 import { example } from './examples.ts';
-import { changingQueue, mails, needsToWork } from './queues.ts';
+import { filterFieldsFor } from './jobs.ts';
+import { changingQueue, mails, needsToRead, needsToWork, readingQueue } from './queues.ts';
 import * as field from './schema/fields.ts';
 import * as shape from './schema/shapes.ts';
 
@@ -29,6 +30,27 @@ const deletionStep = shape.object('The result of a step.', {
   cursor: shape.nullable(
     shape.text('Repeat the call with this `cursor`, until it is null. After a dry run, it is null.'),
   ),
+});
+
+const relatives = shape.object('The unfinished jobs that would be affected besides the chosen ones, in any queue.', {
+  descendants: shape.integer('Their children and further descendants, which would be cancelled with them.'),
+  parents: shape.integer('The jobs that have called them, whose calls would fail.'),
+});
+
+export const countRelatives = call({
+  ...readingQueue,
+  id: 'countRelatives',
+  method: 'POST',
+  path: '/v1/queues/:name/relatives',
+  summary: { en: 'Count the jobs that would end with others', es: 'Contar los trabajos que terminarían con otros' },
+  description:
+    'Says what `…/cancel` with this filter would do to other jobs, or without a filter, what deleting the queue would. ' +
+    'This call is a read, and changes nothing.',
+  body: jsonBody(shape.named('RelativesFilter', field.object('The jobs that would end.', filterFieldsFor('cancel')))),
+  needs: needsToRead,
+  answers: [jsonAnswer(200, 'The numbers as they are now.', shape.named('Relatives', relatives), 'Lamport-Time')],
+  errors: ['OFFSET_GONE', 'ARCHIVE_UNAVAILABLE'],
+  examples: [example(`${mails}/relatives`, { state: 'dead' }, 200, { descendants: 0, parents: 0 })],
 });
 
 export const deleteQueue = call({

@@ -14,7 +14,7 @@ import type { failMessage } from '../api/leases.ts';
 import type { streamLine } from '../api/messageShapes.ts';
 import type { getMessage } from '../api/messages.ts';
 import type { putQueue } from '../api/queueControls.ts';
-import type { deleteQueue } from '../api/queueDeletion.ts';
+import type { countRelatives, deleteQueue } from '../api/queueDeletion.ts';
 import type { getQueue } from '../api/queues.ts';
 import type { Routes } from '../api/routes.ts';
 import type { ObjectOf, Parsed, TypeOf } from '../api/schema/shapes.ts';
@@ -112,6 +112,7 @@ export type JobOutcomes = Parsed<AnswerOf<typeof awaitJobs>>;
 export type JobCount = AnswerOf<typeof retryJobs | typeof cancelJobs>;
 
 export type QueueDeletionStep = AnswerOf<typeof deleteQueue>;
+export type Relatives = AnswerOf<typeof countRelatives>;
 export type AddedJobs = AnswerOf<typeof addJobs>;
 export type CompletedJobs = AnswerOf<typeof completeJobs>;
 

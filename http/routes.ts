@@ -29,6 +29,7 @@ import * as queueDeleting from './queues/deleting.ts';
 import * as jobListing from './queues/listing.ts';
 import * as jobOutcomes from './queues/outcomes.ts';
 import * as jobOutput from './queues/output.ts';
+import * as jobRelatives from './queues/relatives.ts';
 import * as jobRestart from './queues/restart.ts';
 import * as jobStatus from './queues/status.ts';
 import * as jobSteps from './queues/steps.ts';
@@ -83,6 +84,7 @@ const files: readonly object[] = [
   jobOutput,
   jobStatus,
   jobSteps,
+  jobRelatives,
   jobRestart,
   // The node.
   socket,

@@ -6,7 +6,7 @@
  */
 
 import { noJobs } from '../../database/schema/jobNames.ts';
-import { hintForSeveral, LogError } from '../common/errors.ts';
+import { hintForSeveral, LogError, withOutcome } from '../common/errors.ts';
 import { callOptions, checkOptions } from '../common/options.ts';
 import { Attempts } from '../connection/attempts.ts';
 import { withOneDeadline } from '../runtime/deadline.ts';
@@ -18,7 +18,7 @@ import type { QueueContext } from './context.ts';
 import { declareIfUsed } from './declaring.ts';
 import { checkFilter } from './filters.ts';
 import { askQueue, maxIds, type QueueInput, type QueueRoute } from './requests.ts';
-import { jobNotFound, lacksParkedState, listedJobOf } from './responses.ts';
+import { jobNotFound, listedJobOf, nodeTooOld } from './responses.ts';
 import type { JobCounts, JobFilter, JobSelection, JobState, ListedJob } from './types.ts';
 
 const pauseMs = 200;
@@ -38,7 +38,9 @@ export async function askPatiently<R extends QueueRoute>(
     try {
       return await askQueue(context, route, { ...input, key, tries }, bounds);
     } catch (error) {
-      const { code } = error as LogError;
+      const { code, message, outcome } = error as LogError;
+      // A node refuses a filter that it does not know. For one in a body, it has no code of its own.
+      if (code === 'UNKNOWN_PARAMETER' || message?.includes('unknown field')) throw withOutcome(nodeTooOld(), outcome);
       if (code === 'QUEUE_NOT_FOUND' && !hasDeclared) {
         // Prepared jobs and those of other programs do not declare their queue.
         hasDeclared = await declareIfUsed(context, bounds);
@@ -56,7 +58,7 @@ export async function askPatiently<R extends QueueRoute>(
 export async function countJobs(context: QueueContext, options: CallOptions): Promise<JobCounts> {
   checkOptions('counts', options, callOptions);
   const response = await askPatiently(context, 'GET /v1/queues/:name', { expects: 'counts' }, options);
-  if (response && !('parked' in response.counts)) throw lacksParkedState();
+  if (response && !('parked' in response.counts)) throw nodeTooOld();
   return response?.counts ?? noJobs();
 }
 
@@ -102,7 +104,7 @@ export async function actOnJobs(
 ): Promise<number> {
   checkFilter(action, selection);
   checkOptions(action, options, callOptions);
-  const { state, tenant, ids } = selection;
+  const { state, tenant, error, ids } = selection;
   // This fails at a node that would cancel the parked jobs too.
   if (action === 'cancel' && state === 'delayed') await countJobs(context, options);
   let count = 0;
@@ -110,7 +112,7 @@ export async function actOnJobs(
     for (const part of ids ? partsOf([...new Set(ids)]) : [undefined]) {
       let cursor: string | undefined;
       do {
-        const body: JobFilterBody = { state, tenant, ids: part, cursor };
+        const body: JobFilterBody = { state, tenant, error, ids: part, cursor };
         const step: JobCount | undefined = await askPatiently(
           context,
           `POST /v1/queues/:name/${action}`,

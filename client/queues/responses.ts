@@ -3,13 +3,13 @@ import { LogError } from '../common/errors.ts';
 import type { AttemptJson, JobJson } from '../wire.ts';
 import type { DetailedJobStatus, JobAttempt, JobStatus, ListedJob } from './types.ts';
 
-/** A node of 0.13.0 takes parked jobs for delayed ones. */
-export const lacksParkedState = (): LogError =>
+/** A node of 0.13.0 takes parked jobs for delayed ones, and cannot choose jobs by their error. */
+export const nodeTooOld = (): LogError =>
   new LogError('FORMAT_TOO_OLD', 'the node is too old for this library', { hint: 'Update all nodes.' });
 
 function plainStatusOf(job: JobJson): JobStatus {
   const { state, failures = 0, error = '' } = job;
-  if (job.parked && state !== 'parked') throw lacksParkedState();
+  if (job.parked && state !== 'parked') throw nodeTooOld();
   if (state === 'parked') return { state, ...(job.until && { until: new Date(job.until) }), progress: job.progress };
   if (state === 'delayed') return { state, until: new Date(job.until) };
   if (state === 'waiting') return { state, waitsFor: job.waits_for };

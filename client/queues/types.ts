@@ -145,6 +145,8 @@ export type JobCounts = Readonly<Record<JobState, number>>;
 export interface JobFilter<State extends JobState = JobState> {
   readonly state?: State;
   readonly tenant?: string;
+  /** A text that the `error` of a retrying or dead job contains. It is case-sensitive. */
+  readonly error?: string;
 }
 /** Chooses the jobs for `retry` or `cancel`. It needs at least one field. An empty `ids` matches nothing. */
 export interface JobSelection<State extends JobState = JobState> extends JobFilter<State> {

@@ -1,6 +1,7 @@
 /** The part of `distributed-log group NAME` that pauses and resumes, ends back-offs, and replays, discards or deletes dead letters. */
 
 import { parseOffset } from '../../database/schema/envelopes.ts';
+import { streamsOf } from '../../database/schema/jobNames.ts';
 import { nameError } from '../../database/schema/limits.ts';
 import type { Arguments } from '../shared/arguments.ts';
 import { called } from '../shared/called.ts';
@@ -8,6 +9,7 @@ import type { CommandContext } from '../shared/clientCommand.ts';
 import { counted } from '../shared/counted.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { confirm } from '../shared/question.ts';
+import { warnOfRelatives } from '../shared/relatives.ts';
 import { StreamCalls } from '../shared/streamCalls.ts';
 import { cleanLetters, findLetterStream, warnOfFinishedLetters } from './cleanLetters.ts';
 
@@ -43,11 +45,13 @@ export function planAction(name: string, action: Action, given: Arguments): (con
       return say({ paused: action === 'pause' }, `${what} is ${action}d.`);
     }
     if (action === 'discard' && letter === undefined && !given.has('yes')) {
-      const { dead } = await log.describeGroup(name, { signal });
+      const { dead, streams } = await log.describeGroup(name, { signal });
       const which = stream === undefined ? 'All' : `Those of ${stream}`;
       context.warn(
         `The group ${name} has ${counted(dead, 'dead letter')}. ${which} will be discarded, and can never be replayed.\n`,
       );
+      if (streams === streamsOf(name) && stream === undefined)
+        await warnOfRelatives(name, [{ state: 'dead' }], context);
       await confirm(false, context);
     }
     const letters = await group[action]({ ...options, timeoutMs: await timeForLetters(name, context) });

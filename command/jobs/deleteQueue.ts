@@ -5,6 +5,7 @@ import type { CommandContext } from '../shared/clientCommand.ts';
 import { counted } from '../shared/counted.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { confirm } from '../shared/question.ts';
+import { warnOfRelatives } from '../shared/relatives.ts';
 
 const describeContents = ({ jobs, deadLetters, schedules }: QueueContents): string =>
   `${counted(jobs, 'job')}, ${counted(deadLetters, 'dead letter')} and ${counted(schedules, 'schedule')}`;
@@ -17,6 +18,7 @@ export async function askAndDelete(queue: string, isSure: boolean, context: Comm
   context.warn(
     `The queue ${queue} will be permanently deleted, with ${describeContents(total)}. Its workers will stop.\n`,
   );
+  await warnOfRelatives(queue, [{}], context);
   await confirm(isSure, context);
   const showProgress = (left: QueueContents): void =>
     progress.tell(() => `Deleting the queue ${queue}: ${counted(left.jobs, 'job')} left`);

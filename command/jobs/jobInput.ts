@@ -63,10 +63,14 @@ function uniqueIn(given: Arguments): Pick<JobOptions, 'unique' | 'replace' | 'ma
   return unique === undefined ? {} : { unique, replace: given.has('replace'), maxWaitMs };
 }
 
-export function filterIn(given: Arguments, states: readonly ShownState[]): Parsed<Pick<JobsQuery, 'state' | 'tenant'>> {
+export function filterIn(
+  given: Arguments,
+  states: readonly ShownState[],
+): Parsed<Pick<JobsQuery, 'state' | 'tenant' | 'error'>> {
   const state = given.oneOf('state', states);
   const { tenant } = routingIn(given);
-  return { ...(state && { state }), ...(tenant && { tenant }) };
+  const error = given.matching('error', "a part of a job's error");
+  return { ...(state && { state }), ...(tenant && { tenant }), ...(error && { error }) };
 }
 
 /** An id or a sequence becomes a part of a stream's name. */

@@ -39,8 +39,9 @@ const actionsOfOptions: Readonly<Record<string, readonly Action[]>> = {
   concurrency: ['set-limit'],
   rate: ['set-limit'],
   state: filtering,
+  error: filtering,
   limit: ['list'],
-  yes: ['delete'],
+  yes: ['delete', 'cancel'],
   data: ['send'],
   'event-id': ['send'],
 };
@@ -57,7 +58,7 @@ export const jobs = clientCommand({
   --clean               delete the finished and cancelled jobs now, with their results; for dead letters, see group --clean
   --keep-less           forget the keepFinished of producers, so that the next worker to start can set a lower one
   --delete              delete the queue with all its jobs, dead letters, schedules and settings; its workers stop
-  --yes                 with --delete, do not ask for confirmation
+  --yes                 do not ask before --delete, or before discarding jobs that have unfinished descendants
   --json                print lines of JSON
 
 To add a job:
@@ -100,8 +101,9 @@ To list, retry or cancel jobs:
   --cancel              cancel jobs, even running ones; only with --state dead does it discard dead jobs
   --state STATE         only jobs in this state: ${shownStates.join(', ')}
   --tenant NAME         only the jobs of this tenant
+  --error TEXT          only retrying and dead jobs whose error contains this text
 
---retry and --cancel need IDs, --state or --tenant. For example: ${called} jobs mails --retry --state dead
+--retry and --cancel need IDs or a filter. For example: ${called} jobs mails --retry --state dead --error timeout
 `,
   flags: [
     'wait',
@@ -116,7 +118,7 @@ To list, retry or cancel jobs:
     'yes',
     'steps',
   ],
-  values: [...adding, ...jobOptionNames, 'state', 'limit', 'concurrency', 'rate', 'send', 'data', 'event-id'],
+  values: [...adding, ...jobOptionNames, 'state', 'error', 'limit', 'concurrency', 'rate', 'send', 'data', 'event-id'],
   files: [0, Number.POSITIVE_INFINITY],
   keepsDigits: true,
   plan: (given) => {
@@ -171,7 +173,7 @@ function checkIds(name: string, ids: readonly string[], action: Action | undefin
 
 function planFor(name: string, ids: readonly string[], action: Action | undefined, given: Arguments): Work {
   const [id = ''] = ids;
-  const isOneJob = ids.length === 1 && !given.has('state') && !given.has('tenant');
+  const isOneJob = ids.length === 1 && !['state', 'tenant', 'error'].some((filter) => given.has(filter));
   switch (action) {
     case 'add':
     case 'add-file':

@@ -14,7 +14,9 @@ import { called } from '../shared/called.ts';
 import { type CommandContext, type Work, wordsOf } from '../shared/clientCommand.ts';
 import { counted } from '../shared/counted.ts';
 import { ExitError } from '../shared/exitError.ts';
+import { confirm } from '../shared/question.ts';
 import { describeQueue, type JobFilter, stepOfAction } from '../shared/queueCalls.ts';
+import { warnOfRelatives } from '../shared/relatives.ts';
 import { orUnsure, StreamCalls } from '../shared/streamCalls.ts';
 import { filterIn } from './jobInput.ts';
 
@@ -27,13 +29,19 @@ export function planForMany(queue: string, action: Action, named: readonly strin
   const past = pastTenses[action];
   const filter = filterIn(given, choicesFor(action));
   const ids = [...new Set(named)];
-  const hasFilter = given.has('state') || given.has('tenant');
+  const hasFilter = ['state', 'tenant', 'error'].some((name) => given.has(name));
   if (!hasFilter && ids.length === 0)
-    given.faults.push(`ID: (nothing given); --${action} needs ids, --state or --tenant`);
+    given.faults.push(`ID: (nothing given); --${action} needs ids, --state, --tenant or --error`);
 
   return async (context) => {
     const { progress, signal } = context;
     if (action === 'cancel' && filter.state === 'delayed') await refuseOlderNode(queue, context);
+    if (
+      action === 'cancel' &&
+      filter.state === 'dead' &&
+      (await warnOfRelatives(queue, filtersFor(filter, ids), context))
+    )
+      await confirm(given.has('yes'), context);
     let count = 0;
     const report = (complete: boolean): Promise<void> => {
       progress.clear();

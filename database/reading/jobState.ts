@@ -1,6 +1,6 @@
 /** Gives a job's state and its reason, and counts and lists the jobs of a queue (R89). Nothing else decides what a job's state is. Pure. */
 
-import { deadLettersOf, isParked, type Point, type Position } from '../schema/groupRows.ts';
+import { deadLettersOf, isParked, noReason, type Point, type Position } from '../schema/groupRows.ts';
 import { workerOf } from '../schema/holders.ts';
 import { isBeingDeleted, isOpen, type JobMetadata, type StoredState } from '../schema/jobMetadata.ts';
 import { lastPartOf, ownTimer, prefixOf, queueNameOf, type ShownState, siblingOf } from '../schema/jobNames.ts';
@@ -97,6 +97,12 @@ export function shownStateOf(table: Table, group: Group, record: JobRow): ShownS
 /** All jobs of a sequence share the tenant of its stream. */
 export const tenantOf = (table: Table, { settings, job }: StreamRow): string | undefined =>
   settings.tenant ?? (job?.line ? table.get(job.line)?.settings.tenant : undefined);
+
+/** The error that the status of an open job shows. Once the job is dead, that is in its outcome and its letter. */
+export function errorOf(group: Group, record: JobRow): string | undefined {
+  const { state } = record.job;
+  return state === 'retrying' || state === 'dying' ? (positionOf(group, record).error ?? noReason) : undefined;
+}
 
 export interface JobStatus {
   readonly state: ShownState;

@@ -20,7 +20,7 @@ import { viewAt } from '../streams/views.ts';
 import { activeQueue } from './access.ts';
 import { choose, includesDead } from './choosing.ts';
 import { requireDeadJob } from './deadJobs.ts';
-import { cursorText, type Filter, parseCursor } from './filter.ts';
+import { cursorText, filterOf, parseCursor } from './filter.ts';
 import { beginStep } from './pacing.ts';
 import { streamsFor } from './reads.ts';
 
@@ -65,8 +65,8 @@ async function actOnJobs(
   action: Step['action'],
   { edge, ctx, params: { name }, body, write: call }: Input<typeof api.retryJobs | typeof api.cancelJobs>,
 ): Promise<JsonText> {
-  const { state = null, tenant = null, ids = null } = body;
-  const filter: Filter = { queue: name, action, state, tenant, ids };
+  const filter = filterOf(name, action, body);
+  const { state } = filter;
   const { timeoutMs } = call;
   const streams = streamsFor(edge, timeoutMs);
   let cursor = body.cursor === undefined ? undefined : parseCursor(filter, body.cursor);

@@ -9,6 +9,7 @@ import { plainRecordOf } from '../../database/decide/jobs/replay.ts';
 import { findDeadLetterRow } from '../../database/reading/groupState.ts';
 import {
   asJob,
+  errorOf,
   type JobRow,
   openLetterOf,
   recordsIn,
@@ -24,8 +25,8 @@ import type { Group } from '../../database/table/groups/group.ts';
 import { nextAfter, rangeBelow } from '../../database/table/streams/streamMap.ts';
 import type { Lamport } from '../../protocol/epoch.ts';
 import { SkippingReader } from '../streams/reader.ts';
-import { findDeadJob, idsOf, noContents, toReplay } from './deadJobs.ts';
-import type { Cursor, Filter } from './filter.ts';
+import { errorOfDead, findDeadJob, idsOf, noContents, toReplay } from './deadJobs.ts';
+import { type Cursor, type Filter, matchesError } from './filter.ts';
 
 /** A step looks at this many rows for each job that it can take, so that it does not hold up the node (R76). */
 const rowsPerJob = 5;
@@ -62,17 +63,21 @@ type Matches = (record: JobRow | undefined) => record is JobRow;
 
 function chooseOpenJobs(table: Table, group: Group, filter: Filter, { upTo, after }: Cursor): OpenJobs {
   if (typeof after === 'number') return { jobs: [], next: { upTo, after } };
-  const { queue, action, state, tenant, ids } = filter;
+  const { queue, action, state, tenant, error, ids } = filter;
   const wanted = { action, state: state && storedStateOf(state), upTo };
   const matches: Matches = (record): record is JobRow =>
     !!record &&
     isChosen(wanted, record) &&
     (state === null || shownStateOf(table, group, record) === state) &&
-    (tenant === null || tenantOf(table, record) === tenant);
+    (tenant === null || tenantOf(table, record) === tenant) &&
+    matchesError(errorOf(group, record), error);
   if (ids) return chooseByIds(table, group, ids, matches, upTo);
   if (typeof after === 'string') return chooseByName(table, filter, matches, upTo, after);
   const firesTimers =
-    action === 'retry' && (state ?? 'delayed') === 'delayed' && table.jobs.countOf(queue, 'delayed') > 0;
+    action === 'retry' &&
+    error === null &&
+    (state ?? 'delayed') === 'delayed' &&
+    table.jobs.countOf(queue, 'delayed') > 0;
   return firesTimers
     ? chooseByDueTime(table, filter, matches, upTo, after)
     : chooseByName(table, filter, matches, upTo, '');
@@ -149,7 +154,8 @@ async function chooseLetters(
   const read = orThrow(await new SkippingReader(streams, view, row, from, bytesInStep).next());
   const messages = read.slice(0, jobsInStep(view.table.sizes));
   const ids = filter.ids && new Set(filter.ids);
-  const replaysAll = filter.action === 'retry' && !ids && filter.tenant === null && trustsRecords;
+  const takesAll = !ids && filter.tenant === null && filter.error === null;
+  const replaysAll = filter.action === 'retry' && takesAll && trustsRecords;
   const letters: ChosenLetter[] = [];
   for (const message of messages) {
     const { offset, count } = message;
@@ -159,11 +165,11 @@ async function chooseLetters(
       letters.push({ offset, count, record: plain.id, contents: noContents });
       continue;
     }
-    const discardsAll = filter.action === 'cancel' && !ids && filter.tenant === null;
+    const discardsAll = filter.action === 'cancel' && takesAll;
     const found = discardsAll ? undefined : await findDeadJob(streams, { view, group }, message);
-    const listed = found?.listed;
     if (ids && !(found && idsOf(found).some((id) => ids.has(id)))) continue;
-    if (filter.tenant !== null && filter.tenant !== listed?.routing.tenant) continue;
+    if (filter.tenant !== null && filter.tenant !== found?.listed.routing.tenant) continue;
+    if (!matchesError(found && errorOfDead(found.listed), filter.error)) continue;
     if (filter.action === 'cancel') letters.push({ offset, count, record: 0, contents: noContents });
     else if (found) letters.push(toReplay(message, found, trustsRecords));
   }

@@ -12,13 +12,15 @@ import { type DeadJob, deadJobIn, withSpareRecord } from '../../database/decide/
 import { asListed, recordOfLetter } from '../../database/decide/jobs/replay.ts';
 import { findRecordName } from '../../database/decide/jobs/spentLetters.ts';
 import { countOpenLetters, findDeadLetterRow } from '../../database/reading/groupState.ts';
+import { textOf } from '../../database/reading/jobMessages.ts';
 import type { JobRow } from '../../database/reading/jobState.ts';
 import type { StreamMessage } from '../../database/reading/reading.ts';
-import type { Point } from '../../database/schema/groupRows.ts';
+import { noReason, type Point } from '../../database/schema/groupRows.ts';
 import { keyOf, streamOf } from '../../database/schema/jobNames.ts';
 import type { ChosenLetter } from '../../database/schema/jobRequests.ts';
 import type { Group } from '../../database/table/groups/group.ts';
 import type { Lamport } from '../../protocol/epoch.ts';
+import { parsed } from '../../protocol/formats/json.ts';
 import { SkippingReader } from '../streams/reader.ts';
 import { noSuchJob } from './access.ts';
 import type { Queue } from './calls.ts';
@@ -59,6 +61,9 @@ export async function findDeadJob(
 
 /** The newer job may have been cleaned up since this one was listed under its spare id, so that id stays valid. */
 export const idsOf = ({ listed }: FoundDeadJob): readonly string[] => [listed.id, keyOf(listed.spareRecord)];
+
+/** The error in a letter or an outcome. */
+export const errorOfDead = ({ error }: Pick<DeadJob, 'error'>): string => textOf(parsed(error)) ?? noReason;
 
 export async function findDeadJobById(
   streams: StreamsFacade,

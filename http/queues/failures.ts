@@ -16,10 +16,10 @@ import { noReason } from '../../database/schema/groupRows.ts';
 import { keyOf, siblingOf } from '../../database/schema/jobNames.ts';
 import type { StreamRow } from '../../database/schema/rows.ts';
 import { maxRecentFailures } from '../../database/table/jobs/activity.ts';
-import { objectIn, parsed } from '../../protocol/formats/json.ts';
+import { objectIn } from '../../protocol/formats/json.ts';
 import { asRecord } from '../../protocol/unknown.ts';
 import type { Queue } from './calls.ts';
-import { findDeadJob } from './deadJobs.ts';
+import { errorOfDead, findDeadJob } from './deadJobs.ts';
 import { lastOf } from './snapshots.ts';
 
 type Failure = TypeOf<typeof recentFailure>;
@@ -53,7 +53,7 @@ async function failuresInLetters(streams: StreamsFacade, { view, group }: Queue)
   const failures: Failure[] = [];
   for (const letter of letters) {
     const job = (await findDeadJob(streams, { view, group }, letter))?.listed;
-    if (job) failures.push(failureOf(job.id, job.attempts.at(-1) ?? '', letter.time, textOf(parsed(job.error))));
+    if (job) failures.push(failureOf(job.id, job.attempts.at(-1) ?? '', letter.time, errorOfDead(job)));
   }
   return failures;
 }

@@ -11,8 +11,24 @@ export interface Filter {
   readonly action: ActionRequest['action'];
   readonly state: ShownState | null;
   readonly tenant: string | null;
+  /** A text that the job's error must contain. */
+  readonly error: string | null;
   readonly ids: readonly string[] | null;
 }
+
+type FilterBody = { readonly [Name in 'state' | 'tenant' | 'error' | 'ids']: Filter[Name] | undefined };
+
+/** The filter that a request's body asks for. */
+export function filterOf(queue: string, action: Filter['action'], body: FilterBody): Filter {
+  const { state = null, tenant = null, error = null, ids = null } = body;
+  // Without a state, the leader would also cancel a job that has begun another try since it was chosen for its error.
+  const implied = action === 'cancel' && error !== null ? 'retrying' : null;
+  return { queue, action, state: state ?? implied, tenant, error, ids };
+}
+
+/** A job without an error matches only a filter without one. */
+export const matchesError = (error: string | undefined, wanted: string | null | undefined): boolean =>
+  !wanted || !!error?.includes(wanted);
 
 /** How far a call has come. It goes through the timers by due time, the records by name, and the dead letters by offset. */
 export interface Cursor {
@@ -22,8 +38,8 @@ export interface Cursor {
 }
 
 /** A cursor is valid only with the filter that it was made for. */
-const checkOf = ({ queue, action, state, tenant, ids }: Filter): number =>
-  crc32(JSON.stringify([queue, action, state, tenant, ids]));
+const checkOf = ({ queue, action, state, tenant, error, ids }: Filter): number =>
+  crc32(JSON.stringify([queue, action, state, tenant, ids]) + (error ?? ''));
 
 export const cursorText = (filter: Filter, { upTo, after }: Cursor): string =>
   Buffer.from(JSON.stringify({ check: checkOf(filter), upTo, after })).toString('base64url');

@@ -5,11 +5,10 @@ import type { TypeOf } from '../../api/schema/shapes.ts';
 import { type Outcome, originOf, textOf } from '../../database/reading/jobMessages.ts';
 import type { JobRow, JobStatus } from '../../database/reading/jobState.ts';
 import { isJson, offsetText, timeText } from '../../database/schema/envelopes.ts';
-import { noReason } from '../../database/schema/groupRows.ts';
 import { folderOf, keyOf, placeOf } from '../../database/schema/jobNames.ts';
 import type { EventEntry } from '../../database/schema/stepEntries.ts';
 import { membersIn, membersOf, parsed } from '../../protocol/formats/json.ts';
-import type { FoundDeadJob } from './deadJobs.ts';
+import { errorOfDead, type FoundDeadJob } from './deadJobs.ts';
 import { objectJson, type TextsOf } from './objectJson.ts';
 import type { Contents, Snapshot } from './snapshots.ts';
 
@@ -90,13 +89,6 @@ export function jobJson(
   );
 }
 
-export const deadEndingOf = ({
-  listed: { failures, error },
-}: FoundDeadJob): TextsOf<Pick<Job, 'failures' | 'error'>> => ({
-  failures,
-  error: error === 'null' ? JSON.stringify(noReason) : error,
-});
-
 export function deadJobJson(found: FoundDeadJob, withValue = true): string {
   const { listed: job, letter, record } = found;
   const message = membersOf(job.message);
@@ -112,7 +104,8 @@ export function deadJobJson(found: FoundDeadJob, withValue = true): string {
     {
       added_at: job.addedAt,
       due: job.due,
-      ...deadEndingOf(found),
+      failures: job.failures,
+      error: JSON.stringify(errorOfDead(job)),
       attempts: `[${job.attempts}]`,
       ...optionsIn(message),
       ...(job.line && folderOf(job.line) === 'schedules' && { schedule: JSON.stringify(keyOf(job.line)) }),

@@ -8,9 +8,11 @@
 import type { StreamsFacade } from '../../actors/facade.ts';
 import { invalid, orThrow } from '../../api/errors.ts';
 import * as api from '../../api/jobs.ts';
+import type { TypeOf } from '../../api/schema/shapes.ts';
 import { countOpenLetters, findDeadLetterRow } from '../../database/reading/groupState.ts';
 import {
   asJob,
+  errorOf,
   type JobRow,
   openLetterOf,
   recordsIn,
@@ -18,7 +20,7 @@ import {
   tenantOf,
 } from '../../database/reading/jobState.ts';
 import type { StreamMessage } from '../../database/reading/reading.ts';
-import { noJobs, prefixOf, type ShownState, storedStateOf } from '../../database/schema/jobNames.ts';
+import { keyOf, noJobs, prefixOf, type ShownState, storedStateOf } from '../../database/schema/jobNames.ts';
 import type { StreamRow } from '../../database/schema/rows.ts';
 import { nextAfter, rangeBelow } from '../../database/table/streams/streamMap.ts';
 import type { Lamport } from '../../protocol/epoch.ts';
@@ -28,7 +30,8 @@ import { pieceBytes } from '../load/limits.ts';
 import { type Input, JsonText, route } from '../routing/route.ts';
 import { SkippingReader } from '../streams/reader.ts';
 import { type Queue, readyQueue } from './calls.ts';
-import { type FoundDeadJob, findDeadJob, findLettersByPrefix, idsOf } from './deadJobs.ts';
+import { errorOfDead, type FoundDeadJob, findDeadJob, findLettersByPrefix, idsOf } from './deadJobs.ts';
+import { matchesError } from './filter.ts';
 import { deadJobJson, jobJson } from './jobJson.ts';
 import {
   type Cursor,
@@ -65,10 +68,10 @@ interface PageStart {
 
 export const listJobs = route(api.listJobs, async (input) => {
   const { edge, ctx, turn, params, query } = input;
-  const { state, tenant, id, id_prefix: idPrefix, limit } = query;
+  const { state, tenant, error, id, id_prefix: idPrefix, limit } = query;
   if ((id ?? idPrefix) !== undefined && state !== 'dead')
     throw invalid('a search by id needs state=dead; for any other job, use /job');
-  const listing: Listing = { queue: params.name, state, tenant, id, idPrefix, limit };
+  const listing: Listing = { queue: params.name, state, tenant, error, id, idPrefix, limit };
   const { streams, queue, cursor } = await pageStartOf(input, listing);
   const page = await (isAmongRecords(cursor)
     ? recordPage(turn, streams, queue, listing, cursor)
@@ -78,18 +81,19 @@ export const listJobs = route(api.listJobs, async (input) => {
   return finishRead(edge, ctx, new JsonText(`{"jobs":[${jobs}],"cursor":${cursorJson}}`));
 });
 
-/** The table has no counts by tenant, so this goes through the same pages as a listing. It reads only the dead jobs from disk. */
+/** The table has no counts by tenant or error, so this goes through the same pages as a listing. It reads only the dead jobs from disk. */
 export const countJobs = route(api.countJobs, async (input) => {
   const { edge, ctx, params, query } = input;
-  const { state, tenant } = query;
-  const listing: Listing = { queue: params.name, state, tenant, limit: Infinity };
+  const { state, tenant, error } = query;
+  const listing: Listing = { queue: params.name, state, tenant, error, limit: Infinity };
   const { streams, queue, cursor } = await pageStartOf(input, listing);
   const page = isAmongRecords(cursor)
     ? chooseRecords(queue, listing, cursor)
     : await letterPage(streams, queue, listing, cursor);
   const { length } = 'records' in page ? page.records : page.dead;
   const counts = query.by_state ? countByState(queue, page) : undefined;
-  return finishRead(edge, ctx, { count: length, counts, cursor: page.next && cursorText(listing, page.next) });
+  const errors = query.by_error ? countByError(queue, page) : undefined;
+  return finishRead(edge, ctx, { count: length, counts, errors, cursor: page.next && cursorText(listing, page.next) });
 });
 
 function countByState({ view, group }: Queue, page: LetterPage | { records: JobRow[] }): Record<ShownState, number> {
@@ -97,6 +101,16 @@ function countByState({ view, group }: Queue, page: LetterPage | { records: JobR
   if ('dead' in page) counts.dead = page.dead.length;
   else for (const record of page.records) counts[shownStateOf(view.table, group, record)]++;
   return counts;
+}
+
+function countByError({ group }: Queue, page: LetterPage | { records: JobRow[] }): TypeOf<typeof api.errorCount>[] {
+  const jobs =
+    'dead' in page
+      ? page.dead.map(({ listed }) => ({ id: listed.id, error: errorOfDead(listed) }))
+      : page.records.map((record) => ({ id: keyOf(record.name), error: errorOf(group, record) }));
+  return [...Map.groupBy(jobs, ({ error }) => error)].flatMap(([error, [first, ...others]]) =>
+    error === undefined || !first ? [] : { error, count: 1 + others.length, id: first.id },
+  );
 }
 
 async function pageStartOf(
@@ -145,6 +159,7 @@ function chooseRecords(
     if (!record || record.isDeleted || record.id > newest) continue;
     if (listing.state && shownStateOf(view.table, group, record) !== listing.state) continue;
     if (record.job.state === 'dead' && (openLetterOf(view.table, group, record)?.offset ?? 0) <= lastLetter) continue;
+    if (!matchesError(errorOf(group, record), listing.error)) continue;
     if (listing.tenant === undefined || tenantOf(view.table, record) === listing.tenant) records.push(record);
   }
   const hasLetters = api.includesDead(listing) && lastLetter > 0 && countOpenLetters(view.table, group) > 0;
@@ -193,9 +208,10 @@ async function letterPage(
   return { dead, next: null };
 }
 
-function isListed(found: FoundDeadJob, { tenant, id, idPrefix = '' }: Listing): boolean {
+function isListed(found: FoundDeadJob, { tenant, error, id, idPrefix = '' }: Listing): boolean {
   const { routing, id: ownId } = found.listed;
   if (id !== undefined && !idsOf(found).includes(id)) return false;
+  if (!matchesError(errorOfDead(found.listed), error)) return false;
   return ownId.startsWith(idPrefix) && (tenant === undefined || tenant === routing.tenant);
 }
 

@@ -26,6 +26,7 @@ export interface Listing {
   readonly queue: string;
   readonly state: ShownState | undefined;
   readonly tenant: string | undefined;
+  readonly error: string | undefined;
   /** These two are only for dead jobs. */
   readonly id?: string | undefined;
   readonly idPrefix?: string | undefined;
@@ -36,7 +37,7 @@ export interface Listing {
 export function parseCursor(listing: Listing, text: string): Cursor {
   const { cursor } = objectIn(Buffer.from(text, 'base64url'));
   if (isCursorOf(listing, cursor) && cursorText(listing, cursor) === text) return cursor;
-  throw invalid('cursor must come from an earlier page with the same queue, state and tenant');
+  throw invalid('cursor must come from an earlier page with the same queue and filters');
 }
 
 /** Rights are checked for the filters, so a cursor must not lead outside them. */
@@ -55,7 +56,7 @@ function isCursorOf(listing: Listing, cursor: unknown): cursor is Cursor {
   );
 }
 
-export function cursorText({ queue, state, tenant }: Listing, place: Cursor): string {
+export function cursorText({ queue, state, tenant, error }: Listing, place: Cursor): string {
   const cursor = isAmongRecords(place) ? { after: place.after, began: place.began } : place;
-  return Buffer.from(JSON.stringify({ queue, state, tenant, cursor })).toString('base64url');
+  return Buffer.from(JSON.stringify({ queue, state, tenant, error, cursor })).toString('base64url');
 }

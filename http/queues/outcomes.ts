@@ -14,8 +14,8 @@ import type { Edge } from '../edge.ts';
 import type { Exchange } from '../exchange.ts';
 import { answered, JsonText, route } from '../routing/route.ts';
 import { type Queue, readyQueue } from './calls.ts';
-import { findDeadJobById, hasRecordNow } from './deadJobs.ts';
-import { deadEndingOf, endingOf } from './jobJson.ts';
+import { errorOfDead, findDeadJobById, hasRecordNow } from './deadJobs.ts';
+import { endingOf } from './jobJson.ts';
 import { type FinishedJob, JobWait } from './jobWait.ts';
 import { objectJson } from './objectJson.ts';
 import { readPiece } from './pieces.ts';
@@ -89,8 +89,9 @@ async function watchJobs(
 }
 
 async function outcomeInLetter(streams: StreamsFacade, queue: Queue, id: string): Promise<string> {
-  const dead = await findDeadJobById(streams, queue, id);
-  return objectJson<Outcome>({ id, state: dead ? 'dead' : 'unknown' }, dead ? deadEndingOf(dead) : {});
+  const dead = (await findDeadJobById(streams, queue, id))?.listed;
+  if (!dead) return JSON.stringify({ id, state: 'unknown' } satisfies Outcome);
+  return objectJson<Outcome>({ id, state: 'dead', error: errorOfDead(dead) }, { failures: dead.failures });
 }
 
 async function outcomeJson(streams: StreamsFacade, id: string, job: FinishedJob): Promise<string | undefined> {

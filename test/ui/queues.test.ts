@@ -78,12 +78,32 @@ Jobs('is said to be paused during its back-off', () => {
   assert.is(reasonOfJob({ state: 'retrying', waits_for: 'pause' }, { group, seesGroup: true }).kind, 'queuePaused');
 });
 
-Jobs('is grouped with those whose errors differ only in an id or an address', () => {
-  const messages = ['404 for order 1', '503 for order 417', '503 for order a3-f9', '503 for order ann@example.com'];
-  const groups = groupFailures(messages.map((message, i) => ({ id: `${i}`, at: '', name: 'Error', message })));
+Jobs('is grouped with those whose errors differ only in an id or an address, by a text that chooses them', () => {
+  const counted = (...errors: string[]) => errors.map((error) => ({ error, id: error, count: 2 }));
+  const dead = counted(
+    '404 for order 1',
+    '503 for order 417',
+    '503 for order a3-f9',
+    'the mail server for b2 is down',
+    '17',
+  );
+  const retrying = counted('503 for order ann@example.com', 'the mail server for c3 is full');
+  const recent = ['503 for order 5: a cause', 'lost 3 times'].map((message) => ({
+    id: '',
+    at: '',
+    name: 'Error',
+    message,
+  }));
   assert.equal(
-    groups.map((group) => group.map(({ id }) => id).join()),
-    ['1,2,3', '0'],
+    groupFailures({ dead, retrying }, recent).map(({ text, counts }) => [text, counts.dead, counts.retrying]),
+    [
+      ['503 for order', 4, 2],
+      ['404 for order', 2, 0],
+      ['is down', 2, 0],
+      ['17', 4, 0],
+      ['is full', 0, 2],
+      ['times', 0, 0],
+    ],
   );
 });
 

@@ -51,9 +51,9 @@ async function addQueues(log: Log<string>, ended: Promise<void>): Promise<void> 
   await log.stream('polls').schedule('prices', { name: 'poll', everyMs: hourMs });
 }
 
-export const withQueues = (use: (world: QueuesWorld) => Promise<void>): Promise<void> =>
+export const withQueues = (use: (world: QueuesWorld) => Promise<void>, nodes = 1): Promise<void> =>
   withTestCluster(
-    { nodes: 1, http: { apiToken: owner, tokenFor: 'all', tokens: tokensIn(limited.line) } },
+    { nodes, http: { apiToken: owner, tokenFor: 'all', tokens: tokensIn(limited.line) } },
     async (cluster) => {
       const log = connect(cluster.urls, { auth: owner });
       let end = (): void => {};

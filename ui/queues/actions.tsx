@@ -2,7 +2,7 @@
 import { signal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type { JobState } from '../../client/index.ts';
-import type { JobCount } from '../../client/wire.ts';
+import type { JobCount, Relatives } from '../../client/wire.ts';
 import { may } from '../access.ts';
 import { onFirstClick } from '../clicks.ts';
 import { Confirm } from '../confirm.tsx';
@@ -10,7 +10,8 @@ import { actionCount } from '../consumers/actions.tsx';
 import { oneLine } from '../messages/rowWindow.ts';
 import { isReadOnly } from '../mounted.ts';
 import { format } from '../preferences.ts';
-import { countOf, type Filter, stepOf } from './calls.ts';
+import { countOf, type Filter } from './calls.ts';
+import { countRelatives, stepOf } from './changes.ts';
 import { cut } from './jobs.ts';
 import { words } from './parts.tsx';
 
@@ -34,15 +35,14 @@ interface Order {
   readonly queue: string;
   readonly verb: Verb;
   readonly filter: Filter;
-  /** Whether any of the jobs may have children. */
-  readonly hasSteps?: boolean;
 }
 
 interface Operation extends Order {
-  readonly phase: 'counting' | 'asking' | 'acting' | 'waitingForRoom' | 'finished' | 'stopped' | 'failed';
+  readonly phase: 'counting' | 'asking' | 'acting' | 'waitingForRoom' | 'finished' | 'stopped' | 'uncounted' | 'failed';
   /** How many jobs matched at first, and how many have been changed. */
   readonly total: number;
   readonly count: number;
+  readonly relatives?: Relatives | undefined;
   readonly error?: string;
   readonly stop: AbortController;
 }
@@ -58,12 +58,14 @@ async function begin(order: Order): Promise<void> {
   const stop = new AbortController();
   const { queue, verb, filter } = order;
   current.value = { ...order, phase: 'counting', total: 1, count: 0, stop };
-  if (filter.id !== undefined) return routes[verb] === 'retry' ? act() : update({ phase: 'asking' });
+  if (filter.id !== undefined && routes[verb] === 'retry') return act();
   try {
-    const total = await countOf(queue, filter, stop.signal);
-    update({ phase: total > 0 ? 'asking' : 'finished', total });
+    const total = filter.id === undefined ? await countOf(queue, filter, stop.signal) : 1;
+    const relatives =
+      routes[verb] === 'cancel' ? await countRelatives(queue, filter, { signal: stop.signal }) : undefined;
+    update({ phase: total > 0 ? 'asking' : 'finished', total, relatives });
   } catch (error) {
-    update({ phase: stop.signal.aborted ? 'stopped' : 'failed', error: (error as Error).message });
+    update({ phase: stop.signal.aborted ? 'stopped' : 'uncounted', error: (error as Error).message });
   }
 }
 
@@ -143,18 +145,29 @@ export function JobOperation() {
   );
 }
 
-function Question({ queue, verb, filter: { state, tenant, id }, total, hasSteps }: Operation) {
+/** A sentence for each kind of other job that would be affected. */
+export function describeRelatives({ descendants, parents }: Relatives): string[] {
+  const w = words.value;
+  const { count } = format.value;
+  return [
+    descendants > 0 && w.endsDescendants(count(descendants)),
+    parents > 0 && w.failsParents(count(parents)),
+  ].filter((line) => line !== false);
+}
+
+function Question({ queue, verb, filter: { state, tenant, error, id }, total, relatives }: Operation) {
   const w = words.value;
   const scope = [
     `${w.queue}: ${queue}.`,
     `${w.state}: ${w[`is_${state}`]}.`,
+    error ? w.errorContains(oneLine(error)) : '',
     tenant ? `${w.tenant}: ${oneLine(tenant)}.` : id === undefined ? `${w.allTenants}.` : '',
   ];
   const jobs = id === undefined ? w.someJobs(total, format.value.count(total)) : w.theJob(oneLine(cut(id, 255)));
   const will = [
     scope.join(' '),
     w[`${verb}Effect`],
-    ...(verb === 'cancel' && hasSteps ? [w.cancelsChildren] : []),
+    ...(relatives ? describeRelatives(relatives) : []),
     ...(id === undefined ? [w.laterJobsToo] : []),
   ];
   return (
@@ -172,6 +185,7 @@ function Status({ queue, verb, phase, total, count, error, stop }: Operation) {
   const f = format.value;
   const changed = `${w[`${verb}Count`](queue)}: ${f.count(count)}`;
   if (phase === 'failed') return <span class="bad">{`${w.notConfirmed} (${error}) ${changed} ${w.atLeast}.`}</span>;
+  if (phase === 'uncounted') return <span class="bad">{`${w.notCounted} (${error})`}</span>;
   if (phase === 'stopped') return <span class="warn">{`${w.wasStopped} ${changed}.`}</span>;
   if (phase === 'finished') {
     if (count === 0) return <span class="warn">{w.nothingMatched}</span>;

@@ -1,24 +1,23 @@
-/** What a queue has done lately: a chart of its outcomes, its waiting and running times, and its newest failures. */
+/** What a queue has done lately: a chart of its outcomes, its waiting and running times, and its failures. */
 import { useState } from 'preact/hooks';
+import type { JobCounts } from '../../client/index.ts';
 import { Progress } from '../consumers/parts.tsx';
 import { format } from '../preferences.ts';
-import { Table } from '../table.tsx';
 import { usePaced } from '../usePaced.ts';
 import { activityOf, type Durations, type QueueActivity } from './calls.ts';
-import { type Failure, firstFailingStep, groupFailures } from './failures.ts';
-import { JobLink, lengthOf, Text, words } from './parts.tsx';
-import { titleOf } from './tries.ts';
+import { firstFailingStep } from './failures.ts';
+import { Failures } from './failureTable.tsx';
+import { lengthOf, words } from './parts.tsx';
 
 const ranges = ['hour', 'day'] as const;
 type Range = (typeof ranges)[number];
 
 /** Failures with less time than this between them belong to the same run. */
 const maxGapMs = 300_000;
-const linkedJobs = 2;
 /** A single failure must be visible beside thousands of successes. The unit is a percent of the chart's height. */
 const minBarHeight = 4;
 
-export function Activity({ queue }: { readonly queue: string }) {
+export function Activity({ queue, counts }: { readonly queue: string; readonly counts: JobCounts }) {
   const w = words.value;
   const [range, setRange] = useState<Range>('hour');
   const read = usePaced((signal) => activityOf(queue, range, signal), 3_000, [range]);
@@ -38,7 +37,7 @@ export function Activity({ queue }: { readonly queue: string }) {
         <Progress {...read} />
         {read.value && <Figures activity={read.value} />}
       </section>
-      {read.value && <Failures queue={queue} failures={read.value.failures} />}
+      {read.value && <Failures queue={queue} counts={counts} recent={read.value.failures} />}
     </div>
   );
 }
@@ -124,39 +123,5 @@ function Times({ label, times }: { readonly label: string; readonly times: Durat
         {times && <small class="faint">{w.longestOf(lengthOf(times.max_ms), format.value.count(times.jobs))}</small>}
       </dd>
     </div>
-  );
-}
-
-function Failures({ queue, failures }: { readonly queue: string; readonly failures: readonly Failure[] }) {
-  const w = words.value;
-  const { count, moment } = format.value;
-  return (
-    <section class="panel" aria-label={w.newestFailures}>
-      <h3>{w.newestFailures}</h3>
-      <p class="note">{failures.length > 0 ? w.aboutFailures(count(failures.length)) : w.noFailures}</p>
-      {failures.length > 0 && (
-        <Table label={w.tableOf(w.newestFailures)} texts={[w.error]} numbers={[w.jobs]}>
-          {groupFailures(failures).map((group) => (
-            <tr key={group[0].id}>
-              <th scope="row">
-                <span class="bad">
-                  <Text of={titleOf(group[0].name, group[0].message)} />
-                </span>
-                <small class="faint">{w.lastSeen(moment(Date.parse(group[0].at)))}</small>
-                {group.some(({ message }) => message !== group[0].message) && (
-                  <small class="faint">{w.differing}</small>
-                )}
-                <div class="examples">
-                  {group.slice(0, linkedJobs).map(({ id }) => (
-                    <JobLink key={id} queue={queue} id={id} />
-                  ))}
-                </div>
-              </th>
-              <td class="number">{count(group.length)}</td>
-            </tr>
-          ))}
-        </Table>
-      )}
-    </section>
   );
 }

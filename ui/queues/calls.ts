@@ -1,12 +1,13 @@
-/** The calls below `/v1/queues`. */
+/** The reads below `/v1/queues`. */
 
 import type { AnswerOf, SentQueryOf } from '../../api/call.ts';
-import type { getJob, listJobs } from '../../api/jobs.ts';
+import type { countJobs, getJob, listJobs } from '../../api/jobs.ts';
 import type { getQueueActivity } from '../../api/queues.ts';
 import type { JobCounts, JobState } from '../../client/index.ts';
-import type { JobCount, QueueDeletionBody, QueueDeletionStep, QueueJson } from '../../client/wire.ts';
+import type { JobCount, QueueJson } from '../../client/wire.ts';
 import { errorCode } from '../../protocol/unknown.ts';
 import { call, list } from '../api.ts';
+import type { ErrorCount } from './failures.ts';
 
 /** With these, the nodes do not know the states of a queue's jobs, and the pages fall back on its group (fromStreams/). */
 const codesWithoutStates = ['QUEUE_NOT_FOUND', 'QUEUE_NOT_READY'];
@@ -18,6 +19,8 @@ export type ListedJob = AnswerOf<typeof getJob>;
 export interface Filter {
   readonly state: JobState;
   readonly tenant?: string;
+  /** A text that the job's error contains. */
+  readonly error?: string;
   readonly id?: string;
 }
 
@@ -30,22 +33,30 @@ export const listQueues = (signal: AbortSignal): Promise<QueueJson[]> =>
 export const countsOf = async (queue: string, signal: AbortSignal): Promise<JobCounts> =>
   (await call('GET /v1/queues/:name', { params: { name: queue }, signal })).counts;
 
-/** With a tenant, the node goes through all jobs in the state. */
-export async function countOf(queue: string, { state, tenant }: Filter, signal: AbortSignal): Promise<number> {
-  if (!tenant) return (await countsOf(queue, signal))[state];
+async function countInSteps(
+  queue: string,
+  query: SentQueryOf<typeof countJobs>,
+  signal: AbortSignal,
+): Promise<JobCount[]> {
   const params = { name: queue };
-  let count = 0;
-  for (let cursor: string | null = ''; cursor !== null;) {
-    const step: JobCount = await call('GET /v1/queues/:name/count', {
-      params,
-      query: { state, tenant, ...continuing(cursor) },
-      signal,
-    });
-    count += step.count;
-    cursor = step.cursor;
-  }
-  return count;
+  const steps: JobCount[] = [];
+  for (let cursor: string | null = ''; cursor !== null; cursor = steps.at(-1)?.cursor ?? null)
+    steps.push(
+      await call('GET /v1/queues/:name/count', { params, query: { ...query, ...continuing(cursor) }, signal }),
+    );
+  return steps;
 }
+
+/** With a tenant or an error, the node goes through all jobs in the state. */
+export async function countOf(queue: string, { state, tenant, error }: Filter, signal: AbortSignal): Promise<number> {
+  if (!tenant && !error) return (await countsOf(queue, signal))[state];
+  const steps = await countInSteps(queue, { state, tenant: tenant || undefined, error }, signal);
+  return steps.reduce((sum, { count }) => sum + count, 0);
+}
+
+/** The errors of all jobs in the state. One error can be listed several times. */
+export const countErrors = async (queue: string, state: JobState, signal: AbortSignal): Promise<ErrorCount[]> =>
+  (await countInSteps(queue, { state, by_error: true }, signal)).flatMap(({ errors = [] }) => errors);
 
 export type Page = AnswerOf<typeof listJobs>;
 
@@ -88,25 +99,6 @@ export async function findDeadIds(
     throw error;
   }
 }
-
-/** One step of retrying or cancelling. Its state makes sure that a job which has moved on is left alone. */
-export function stepOf(
-  queue: string,
-  action: 'retry' | 'cancel',
-  { state, tenant, id }: Filter,
-  cursor: string,
-): Promise<JobCount> {
-  const body = {
-    state,
-    tenant: tenant || undefined,
-    ids: id === undefined ? undefined : [id],
-    cursor: cursor || undefined,
-  };
-  return call(`POST /v1/queues/:name/${action}`, { params: { name: queue }, body });
-}
-
-export const stepOfDeletion = (queue: string, body: QueueDeletionBody): Promise<QueueDeletionStep> =>
-  call('POST /v1/queues/:name/delete', { params: { name: queue }, body });
 
 export type QueueActivity = AnswerOf<typeof getQueueActivity>;
 export type Durations = NonNullable<QueueActivity['running']>;

@@ -1,20 +1,23 @@
 /** The button that deletes a queue, with its question and its progress. */
 import { signal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
-import type { QueueDeletionStep } from '../../client/wire.ts';
+import { deleteQueue, type LogError, type QueueContents } from '../../client/index.ts';
+import type { Relatives } from '../../client/wire.ts';
 import { may } from '../access.ts';
 import { onFirstClick } from '../clicks.ts';
 import { Confirm } from '../confirm.tsx';
+import { log } from '../log.ts';
 import { isReadOnly } from '../mounted.ts';
 import { format, wordsOf } from '../preferences.ts';
 import { dictionary } from '../words.ts';
-import { warnOfLeaving } from './actions.tsx';
-import { stepOfDeletion } from './calls.ts';
+import { describeRelatives, warnOfLeaving } from './actions.tsx';
+import { countRelatives } from './changes.ts';
 import { words } from './parts.tsx';
 
 const texts = dictionary(
   {
     button: 'Delete queue',
+    finish: 'Finish deleting',
     question: (queue: string) => `Delete the queue ${queue}?`,
     contents: (jobs: string, letters: string, schedules: string) =>
       `Jobs: ${jobs}. Dead letters: ${letters}. Schedules: ${schedules}.`,
@@ -27,6 +30,7 @@ const texts = dictionary(
   },
   {
     button: 'Borrar la cola',
+    finish: 'Terminar de borrar',
     question: (queue: string) => `¿Borrar la cola ${queue}?`,
     contents: (jobs: string, letters: string, schedules: string) =>
       `Trabajos: ${jobs}. Mensajes fallidos: ${letters}. Horarios: ${schedules}.`,
@@ -39,12 +43,10 @@ const texts = dictionary(
   },
 );
 
-type Contents = QueueDeletionStep['left'];
-
 type Deletion = { readonly queue: string } & (
   | { readonly phase: 'counting' | 'deleted' }
-  | { readonly phase: 'asking'; readonly total: Contents }
-  | { readonly phase: 'deleting'; readonly total: Contents; readonly left: Contents }
+  | { readonly phase: 'asking'; readonly total: QueueContents; readonly relatives: Relatives }
+  | { readonly phase: 'deleting'; readonly total: QueueContents; readonly left: QueueContents }
   | { readonly phase: 'unchanged' | 'unfinished'; readonly error: string }
 );
 
@@ -59,29 +61,30 @@ function dismiss(): void {
 async function ask(queue: string): Promise<void> {
   current.value = { queue, phase: 'counting' };
   try {
-    const { left } = await stepOfDeletion(queue, { dry_run: true });
-    current.value = { queue, phase: 'asking', total: left };
+    const total = await deleteQueue(log, queue, { dryRun: true });
+    current.value = { queue, phase: 'asking', total, relatives: await countRelatives(queue) };
   } catch (error) {
     current.value = { queue, phase: 'unchanged', error: (error as Error).message };
   }
 }
 
-async function deleteAll(queue: string, total: Contents): Promise<void> {
+async function deleteAll(queue: string, total: QueueContents): Promise<void> {
+  const progress = (left: QueueContents): void => {
+    current.value = { queue, phase: 'deleting', total, left };
+  };
+  progress(total);
   addEventListener('beforeunload', warnOfLeaving);
   try {
-    let step: QueueDeletionStep = { left: total, cursor: null };
-    do {
-      current.value = { queue, phase: 'deleting', total, left: step.left };
-      step = await stepOfDeletion(queue, { cursor: step.cursor ?? undefined });
-    } while (step.cursor);
+    await deleteQueue(log, queue, { progress });
     current.value = { queue, phase: 'deleted' };
   } catch (error) {
-    current.value = { queue, phase: 'unfinished', error: (error as Error).message };
+    const { outcome, message } = error as LogError;
+    current.value = { queue, phase: outcome === 'not_done' ? 'unchanged' : 'unfinished', error: message };
   }
   removeEventListener('beforeunload', warnOfLeaving);
 }
 
-export function DeleteButton({ queue }: { readonly queue: string }) {
+export function DeleteButton({ queue, hasBegun }: { readonly queue: string; readonly hasBegun: boolean }) {
   if (isReadOnly.value) return null;
   const grants = [`write:jobs/${queue}/`, `write=dead/${queue}`, `read=dead/${queue}`] as const;
   const missing = grants.find((grant) => !may(grant));
@@ -93,7 +96,7 @@ export function DeleteButton({ queue }: { readonly queue: string }) {
       title={missing && words.value.needsRight(missing)}
       onClick={onFirstClick(() => ask(queue))}
     >
-      {wordsOf(texts).button}
+      {wordsOf(texts)[hasBegun ? 'finish' : 'button']}
     </button>
   );
 }
@@ -113,13 +116,17 @@ export function QueueDeletion() {
   );
 }
 
-function Question({ queue, total }: { readonly queue: string; readonly total: Contents }) {
+function Question({ queue, total, relatives }: Extract<Deletion, { phase: 'asking' }>) {
   const w = wordsOf(texts);
   const f = format.value;
   return (
     <Confirm
       ask={w.question(queue)}
-      will={[w.contents(f.count(total.jobs), f.count(total.dead_letters), f.count(total.schedules)), w.effect]}
+      will={[
+        w.contents(f.count(total.jobs), f.count(total.deadLetters), f.count(total.schedules)),
+        w.effect,
+        ...describeRelatives(relatives),
+      ]}
       onConfirm={() => deleteAll(queue, total)}
       onClose={() => current.value?.phase === 'asking' && dismiss()}
     />

@@ -6,7 +6,7 @@
 
 import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import type { GroupSummary, JobCounts, JobState } from '../../client/index.ts';
+import type { JobCounts, JobState } from '../../client/index.ts';
 import { shownStates } from '../../database/schema/jobNames.ts';
 import { may } from '../access.ts';
 import { PageButton, Progress } from '../consumers/parts.tsx';
@@ -44,12 +44,11 @@ interface ListProps {
 interface JobsProps extends Omit<ListProps, 'state'> {
   readonly state: JobState | undefined;
   readonly counts: JobCounts;
-  readonly group: GroupSummary;
   /** The tenants to suggest. */
   readonly tenants: readonly string[];
 }
 
-export function Jobs({ queue, state: chosen, tenant, counts, group, tenants }: JobsProps) {
+export function Jobs({ queue, state: chosen, tenant, counts, tenants }: JobsProps) {
   const w = words.value;
   const [opening] = useState(() => byUrgency.find((each) => counts[each] > 0) ?? 'waiting');
   const state = chosen ?? opening;
@@ -58,11 +57,7 @@ export function Jobs({ queue, state: chosen, tenant, counts, group, tenants }: J
     <section class="panel job-list" aria-label={w.jobs}>
       {tenant ? <TenantCounts key={tenant} {...list} /> : <Counts {...list} counts={counts} />}
       <Toolbar {...list} tenants={tenants}>
-        {(typed) =>
-          counts[state] > 0 && (
-            <JobButtons queue={queue} filter={{ state, tenant: typed }} hasSteps={!!group.jobs_with_steps} />
-          )
-        }
+        {(typed) => counts[state] > 0 && <JobButtons queue={queue} filter={{ state, tenant: typed }} />}
       </Toolbar>
       {mayList(queue, state) ? (
         <List key={`${state} ${tenant}`} {...list} />
@@ -218,7 +213,7 @@ function Row({ queue, job }: { readonly queue: string; readonly job: ListedJob }
         </small>
       </td>
       <td class="number buttons">
-        <JobButtons queue={queue} filter={{ state, id }} hasSteps={!!job.has_steps} />
+        <JobButtons queue={queue} filter={{ state, id }} />
       </td>
     </tr>
   );

@@ -48,6 +48,11 @@ export const jobWords = dictionary(
     retryCount: (queue: string) => `Jobs retried in ${queue}`,
     cancelCount: (queue: string) => `Jobs cancelled in ${queue}`,
     discardCount: (queue: string) => `Jobs discarded in ${queue}`,
+    errorContains: (text: string) => `The error contains “${text}”.`,
+    endsDescendants: (count: string) =>
+      `This also cancels their unfinished children and further descendants, in whatever queue: ${count}.`,
+    failsParents: (count: string) => `Parent jobs whose calls will fail, which can end them: ${count}.`,
+    notCounted: 'Nothing was changed, because the jobs could not be counted.',
     atLeast: 'or more',
     stop: 'Stop',
     wasStopped: 'You have stopped it.',
@@ -74,11 +79,10 @@ export const jobWords = dictionary(
     aboutTimes:
       'The times cover only jobs that are done. A run lasts from the worker’s claim until the result is stored. The waiting time also leaves out retries, sequences and schedules.',
     knownSince: (time: string) => `This node has no figures from before ${time}.`,
-    newestFailures: 'Newest failures',
-    aboutFailures: (count: string) =>
-      `This is a sample of the jobs that have failed lately (${count}), grouped by their last error. Some may have succeeded since.`,
+    failures: 'Failures',
+    aboutFailures:
+      'These are the commonest errors of all dead and retrying jobs, followed by other recent ones. A job counts in every row whose text its error contains.',
     noFailures: 'This node knows of no recent failure.',
-    differing: 'The numbers or addresses in these messages differ.',
     lastSeen: (time: string) => `Last seen: ${time}`,
 
     sinceRetry: 'since it was last retried by hand',
@@ -140,6 +144,11 @@ export const jobWords = dictionary(
     retryCount: (queue: string) => `Trabajos reintentados en ${queue}`,
     cancelCount: (queue: string) => `Trabajos cancelados en ${queue}`,
     discardCount: (queue: string) => `Trabajos descartados en ${queue}`,
+    errorContains: (text: string) => `El error contiene «${text}».`,
+    endsDescendants: (count: string) =>
+      `También se cancelan sus hijos y demás descendientes sin terminar, en cualquier cola: ${count}.`,
+    failsParents: (count: string) => `Trabajos padre cuyas llamadas fallarán, lo que puede acabar con ellos: ${count}.`,
+    notCounted: 'No ha cambiado nada, porque no se han podido contar los trabajos.',
     atLeast: 'o más',
     stop: 'Detener',
     wasStopped: 'Lo has detenido.',
@@ -165,11 +174,10 @@ export const jobWords = dictionary(
     aboutTimes:
       'Los tiempos solo cubren los trabajos terminados. Una ejecución va desde que un trabajador la toma hasta que se guarda el resultado. La espera excluye además los reintentos, las secuencias y los horarios.',
     knownSince: (time: string) => `Este nodo no tiene cifras anteriores a: ${time}.`,
-    newestFailures: 'Últimos errores',
-    aboutFailures: (count: string) =>
-      `Es una muestra de los trabajos que han fallado hace poco (${count}), agrupados por su último error. Algunos pueden haber terminado bien después.`,
+    failures: 'Errores',
+    aboutFailures:
+      'Son los errores más comunes de todos los trabajos fallidos o en reintento, seguidos de otros recientes. Un trabajo cuenta en cada fila cuyo texto contiene su error.',
     noFailures: 'Este nodo no conoce ningún error reciente.',
-    differing: 'Los números o las direcciones de estos mensajes varían.',
     lastSeen: (time: string) => `Última vez: ${time}`,
 
     sinceRetry: 'desde el último reintento manual',

@@ -30,6 +30,9 @@ export const isQueueName = (name: string): boolean => queueNamePattern.test(name
 export const runsQueue = ({ group, streams }: Pick<GroupSummary, 'group' | 'streams'>): boolean =>
   streams === streamsOf(group);
 
+/** The library's type leaves out the `queue` that a node adds to a queue's group. */
+export const isBeingDeleted = (group: GroupSummary): boolean => 'queue' in group && !!asRecord(group.queue).deleting;
+
 export function queueIn(stream: string): string | undefined {
   const name = queueNameOf(stream);
   return name !== undefined && isQueueName(name) ? name : undefined;

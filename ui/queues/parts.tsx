@@ -6,7 +6,7 @@ import { jsonText } from '../../client/stored.ts';
 import { queueLink } from '../consumers/kinds.ts';
 import { manyLines, oneLine } from '../messages/rowWindow.ts';
 import { format, wordsOf } from '../preferences.ts';
-import { cut, type LimitCause, type Reason, type ShownJob, type Standing } from './jobs.ts';
+import { cut, isBeingDeleted, type LimitCause, type Reason, type ShownJob, type Standing } from './jobs.ts';
 import { jobWords } from './jobWords.ts';
 import { stepWords } from './steps/words.ts';
 import { hasEarlierFailures } from './tries.ts';
@@ -121,6 +121,7 @@ export function ReasonText({ queue, group, reason }: ReasonProps) {
 export function QueueState({ group }: { readonly group: GroupSummary }) {
   const w = words.value;
   const { paused, stalled, waits_for } = group;
+  if (isBeingDeleted(group)) return <small class="bad">{w.beingDeleted}</small>;
   if (paused) return <small class="warn">{w.queuePaused}</small>;
   if (!stalled) return waits_for ? <small class="warn">{w[`all_${waits_for}`]}</small> : null;
   const span = format.value.span(stalled.seconds * 1000);

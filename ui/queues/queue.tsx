@@ -17,7 +17,7 @@ import { countsOf, lacksStates } from './calls.ts';
 import { DeleteButton, QueueDeletion } from './deletion.tsx';
 import { GroupJobs } from './fromStreams/groupJobs.tsx';
 import { Jobs } from './jobList.tsx';
-import { runsQueue } from './jobs.ts';
+import { isBeingDeleted, runsQueue } from './jobs.ts';
 import { QueueState, words } from './parts.tsx';
 import { statusOf } from './reads.ts';
 import { JobSearch } from './search.tsx';
@@ -29,6 +29,7 @@ export function Queue({ name }: { readonly name: string }) {
   const prefix = prefixOf(name);
   const listed = useList('GET /v1/groups', {});
   const group = listed.value?.find((each) => each.group === name && runsQueue(each));
+  const isDeleting = !!group && isBeingDeleted(group);
   const isReadable = seesGroupOf(name);
   const hasNoGroup = !!listed.value && !group && isReadable;
   const streams = usePolled(async (signal) => (hasNoGroup ? listStreams({ prefix, limit: 1 }, signal) : undefined), {
@@ -42,10 +43,12 @@ export function Queue({ name }: { readonly name: string }) {
           <h3>
             <a href="#queues">{w.queues}</a> / {name}
           </h3>
-          {group && <Action group={name} isQueue={'queue' in group} action={group.paused ? 'resume' : 'pause'} />}
-          {(group || !!streams?.length) && <DeleteButton queue={name} />}
+          {group && !isDeleting && (
+            <Action group={name} isQueue={'queue' in group} action={group.paused ? 'resume' : 'pause'} />
+          )}
+          {(group || !!streams?.length) && <DeleteButton queue={name} hasBegun={isDeleting} />}
         </div>
-        {(group?.paused || group?.stalled) && <QueueState group={group} />}
+        {group && (isDeleting || group.paused || group.stalled) && <QueueState group={group} />}
       </div>
       <Progress {...listed} />
       {!isReadable && <p class="banner warn">{w.hidden(name)}</p>}
@@ -53,9 +56,9 @@ export function Queue({ name }: { readonly name: string }) {
       <Outcome />
       <JobOperation />
       <QueueDeletion />
-      {group && <Contents group={group} />}
-      <JobSearch queues={[name]} listsAll={hasNoGroup} />
-      <Schedules prefix={`${prefix}schedules/`} />
+      {group && !isDeleting && <Contents group={group} />}
+      {!isDeleting && <JobSearch queues={[name]} listsAll={hasNoGroup} />}
+      {!isDeleting && <Schedules prefix={`${prefix}schedules/`} />}
       <details>
         <summary>{w.helpers}</summary>
         <ul>
@@ -84,8 +87,8 @@ function Contents({ group }: { readonly group: GroupSummary }) {
     <>
       {usesGroup && <GroupJobs group={group} status={status} />}
       {!usesGroup && !counts && <Progress {...read} />}
-      {counts && <Jobs queue={queue} counts={counts} group={group} tenants={tenants} {...filterIn(place.value)} />}
-      {counts && <Activity queue={queue} />}
+      {counts && <Jobs queue={queue} counts={counts} tenants={tenants} {...filterIn(place.value)} />}
+      {counts && <Activity queue={queue} counts={counts} />}
       {status && <Tenants status={status} />}
     </>
   );

@@ -7,7 +7,7 @@ import { queueLink } from '../consumers/kinds.ts';
 import { format } from '../preferences.ts';
 import { Table } from '../table.tsx';
 import { listLink } from './address.ts';
-import { waitingCountOf } from './jobs.ts';
+import { isBeingDeleted, waitingCountOf } from './jobs.ts';
 import { QueueState, toneOf, words } from './parts.tsx';
 
 export interface CountedQueue {
@@ -17,7 +17,10 @@ export interface CountedQueue {
 
 export function withCounts(groups: readonly GroupSummary[], queues: readonly QueueJson[]): CountedQueue[] {
   const counts = new Map(queues.map(({ queue, counts }) => [queue, counts]));
-  return groups.map((group) => ({ group, counts: counts.get(group.group) ?? countsIn(group) }));
+  return groups.map((group) => ({
+    group,
+    counts: counts.get(group.group) ?? (isBeingDeleted(group) ? {} : countsIn(group)),
+  }));
 }
 
 /** The `children` are rows that go before those of the queues. */

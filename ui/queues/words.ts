@@ -77,6 +77,8 @@ export const queueWords = dictionary(
       `To see what the workers of this queue are doing, your token needs the right read:jobs/${queue}/.`,
     passed: 'It is not among the queue’s waiting jobs, and has no outcome yet. If this lasts, look at the dead jobs.',
     queuePaused: 'The queue is paused.',
+    beingDeleted:
+      'The queue is being deleted, and takes and runs no jobs. If that was interrupted, finish it on the queue’s page.',
     streamPaused: 'Only this job, or its sequence or schedule, is paused. The rest of the queue is not.',
     archive: 'It waits for the archive, which was unavailable.',
     progress: 'Last reported progress',
@@ -218,6 +220,8 @@ export const queueWords = dictionary(
     passed:
       'No está entre los trabajos en espera de la cola y aún no tiene desenlace. Si sigue así, mira los fallidos.',
     queuePaused: 'La cola está en pausa.',
+    beingDeleted:
+      'La cola se está borrando, y no acepta ni ejecuta trabajos. Si el borrado se interrumpió, termínalo en la página de la cola.',
     streamPaused: 'Solo este trabajo, o su secuencia u horario, está en pausa. El resto de la cola no lo está.',
     archive: 'Espera al archivo, que no estaba disponible.',
     progress: 'Último progreso comunicado',

@@ -208,6 +208,10 @@ export class JobTable {
   has({ key }: IndexEntry): boolean {
     return this.#index.get(key) !== undefined;
   }
+  get hasChildren(): boolean {
+    const [first] = this.#entriesWith(childSign);
+    return first !== undefined;
+  }
   get hasOrphans(): boolean {
     const [first] = this.#entriesWith(orphanSign);
     return first !== undefined;

@@ -51,6 +51,17 @@ Old('a current node gives each job its outcome, and the old one fails loudly', (
       const worker = old.work(({ attach }) => attach(old.prepare('attached')));
       assert.is((await failureOf(worker.done)).code, 'FORMAT_TOO_OLD');
       assert.is((await parent.status()).state, 'waiting');
+
+      // The old node must not ignore an error in a filter, and act on all jobs. A current one applies it before the leader does.
+      const filter = { state: 'waiting', error: 'timeout' } as const;
+      for (const call of [
+        () => old.cancel(filter),
+        () => old.retry({ error: 'timeout' }),
+        () => Array.fromAsync(old.jobs(filter)),
+      ])
+        assert.is((await failureOf(call())).code, 'FORMAT_TOO_OLD');
+      assert.is(await log.queue('old').cancel(filter), 0);
+      assert.is((await parent.status()).state, 'waiting');
     } finally {
       await Promise.all([log.close(), atLeader.close()]);
     }

@@ -72,13 +72,32 @@ test('--delete says how much will go, asks first, and needs --yes without a term
   assert.is(await printed(user, 'jobs mail --delete --json'), '{"queue":"mail","deleted":false}\n');
 });
 
+test('--error chooses jobs, and a discard or a deletion first counts the other jobs that it ends', async (user, log) => {
+  const orders = new QueueCalls({ port: Number(new URL(user.node.url).port) }, 'orders');
+  for (const error of ['timeout', 'declined', 'unknown']) {
+    await orders.add(error);
+    const { receipt } = await orders.post('/claim', { steps: true });
+    await orders.post('/step', { receipt, name: 'label', job: { queue: 'labels', value: 1 } });
+    await orders.post('/fail', { receipt, error: `a ${error}`, permanent: true });
+  }
+  assert.match(await printed(user, 'jobs orders --list --error decl'), /^dead +declined .*\n$/);
+  const discard = 'jobs orders --cancel --state dead --error decl';
+  assert.match((await user.exits(2, discard)).err, /also cancels 1 unfinished job .*add --yes/s);
+  assert.match((await user.exits(2, 'group orders --discard')).err, /also cancels 3 unfinished jobs/);
+  assert.match((await user.exits(2, 'jobs orders --delete')).err, /also cancels 3 unfinished jobs/);
+  assert.is(await printed(user, `${discard} --yes`), 'Cancelled 1 job.\n');
+  assert.is(await printed(user, 'jobs orders unknown --cancel --error timeout'), 'Cancelled 0 jobs.\n');
+  assert.is(await log.queue('orders').retry({ error: 'timeout' }), 1);
+  assert.match((await user.exits(2, 'jobs labels --delete')).err, /fails a call of 1 parent job/);
+});
+
 test('--delete says how to finish after a failure', async (user, log) => {
   await log.queue('q').addAll(Array(1_001).fill(1));
   let posts = 0;
   const { code, err } = await behindProxy(
     user.node.url,
     ({ method }, response) =>
-      method === 'POST' && ++posts > 3 && response.writeHead(403, json).end('{"code":"RIGHT_MISSING","error":"No"}'),
+      method === 'POST' && ++posts > 4 && response.writeHead(403, json).end('{"code":"RIGHT_MISSING","error":"No"}'),
     (url) => run([url], ['jobs', 'q', '--delete', '--yes']),
   );
   assert.is(code, 4, err);
@@ -276,7 +295,7 @@ test('refuses bad arguments, and writes nothing', async (user, log) => {
     ['jobs --list', 'QUEUE: (nothing given)'],
     ['jobs q --wait', 'ID: (nothing given)'],
     ['jobs q  --cancel --state waiting', 'ID: (nothing given)'],
-    ['jobs q --cancel', '--cancel needs ids, --state or --tenant'],
+    ['jobs q --cancel', '--cancel needs ids, --state, --tenant or --error'],
     ['jobs q --cancel --state waiting --tenant=', '--tenant: needs a value'],
     ['jobs q --cancel --state waiting --limit 1', '--limit: needs --list'],
     ['jobs q --cancel --state waiting --sequence s', '--sequence: needs --add'],

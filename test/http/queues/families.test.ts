@@ -4,6 +4,7 @@ import * as assert from 'uvu/assert';
 import { digestValues } from '../../../database/schema/stepEntries.ts';
 import { floorFormat } from '../../../protocol/formats/logFormats.ts';
 import { clusterTests, errorOf } from '../../support/nodeCalls.ts';
+import { untilTrue } from '../../support/waiting.ts';
 import { type Json, QueueCalls } from './queueCalls.ts';
 
 const Families = suite('families over HTTP');
@@ -94,6 +95,38 @@ test("a whole list gets the library's digest, and a failure stays as it was read
   await queue.post('/step', { receipt, name: 'all', error, count });
   const [{ digest, outcomes }] = (await stepsOf(queue)) as [Json];
   assert.equal([digest, outcomes], [digestValues([{ n: 1 }]), [{ error }]]);
+});
+
+test('the relatives that a discard or a deletion would end are counted, each once', async ([one]) => {
+  const [top, middle, leaves] = ['top', 'middle', 'leaves'].map((name) => new QueueCalls(one, name)) as [
+    QueueCalls,
+    QueueCalls,
+    QueueCalls,
+  ];
+  const callAll = (queue: QueueCalls, receipt: unknown, name: string, of: number) =>
+    queue.post('/step', { receipt, name: 'all', all: { queue: name, of, jobs: Array(of).fill({ value: 1 }) } });
+  await callAll(top, await begin(top), 'middle', 4);
+  for (const [children, error] of [
+    [1, 'early'],
+    [2, 'late'],
+    [4, undefined],
+  ] as const) {
+    const { receipt } = await middle.post('/claim', { steps: true });
+    await callAll(middle, receipt, 'leaves', children);
+    if (error) await middle.post('/fail', { receipt, error, permanent: true });
+  }
+  await middle.ids('state=dead');
+  assert.equal(await top.post('/relatives'), { descendants: 2 + 7, parents: 0 });
+  assert.equal(await middle.post('/relatives', { state: 'running' }), { descendants: 4, parents: 1 });
+  assert.equal(await middle.post('/relatives', { state: 'dead', tenant: 'acme' }), { descendants: 0, parents: 0 });
+
+  const late = { state: 'dead', error: 'late' };
+  assert.equal(await middle.post('/relatives', late), { descendants: 2, parents: 0 });
+  await middle.act('/cancel', late);
+  await untilTrue('two leaves are cancelled', async () => (await leaves.counts()).cancelled === 2);
+  assert.equal(await middle.post('/relatives'), { descendants: 5, parents: 1 });
+  await middle.post('/delete');
+  await untilTrue('all leaves are cancelled', async () => (await leaves.counts()).cancelled === 7);
 });
 
 Families.run();

@@ -57,6 +57,36 @@ test('a dead job has its status after its cleanup, for as long as it is counted'
   assert.equal(await queue.ids('state=dead&id_prefix=a'), [older]);
 });
 
+test('an error chooses the retrying and dead jobs that contain it, and no others', async ([node]) => {
+  const queue = new QueueCalls(node, 'errors');
+  for (const [id, error] of Object.entries({ a: 'said "é" at 1', b: 'refused', c: 'said "é" at 2', d: 'refused' }))
+    for (const ending of [{ permanent: true }, { retry_after_ms: 3_600_000 }]) {
+      await queue.add('permanent' in ending ? id.toUpperCase() : id);
+      await queue.run('/fail', { error, ...ending });
+    }
+  await queue.add('delayed', { after_ms: 3_600_000 });
+  await queue.add('waiting');
+  assert.equal(await queue.ids(`limit=1&error=${encodeURIComponent('"é"')}`), ['a', 'c', 'A', 'C']);
+  assert.equal(await queue.get('/count?state=dead&error=ref&by_error=true'), {
+    count: 2,
+    errors: [{ error: 'refused', count: 2, id: 'B' }],
+    cursor: null,
+  });
+  assert.is(errorOf(await queue.call('POST', '/cancel', { error: '' })), '400 PARAMETER_INVALID');
+  assert.is(await queue.act('/cancel', { error: 'Refused' }), 0);
+  assert.is(await queue.act('/cancel', { error: 'refused' }), 2);
+  assert.is(await queue.act('/cancel', { state: 'dead', error: 'at 2' }), 1);
+  assert.is(await queue.act('/retry', { error: '"é"', ids: ['A', 'B', 'delayed'] }), 1);
+  assert.is(await queue.act('/retry', { error: '"é"' }), 2);
+  assert.equal(
+    [await queue.ids('state=waiting'), await queue.ids('state=dead')],
+    [
+      ['A', 'a', 'c', 'waiting'],
+      ['B', 'D'],
+    ],
+  );
+});
+
 test('a page is bounded in its bytes, and in the jobs that it examines', async ([node]) => {
   const queue = new QueueCalls(node, 'bounds');
   for (const id of 'abcd') await queue.add(id, { value: 'x'.repeat(600_000), tenant: 'acme' });

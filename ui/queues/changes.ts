@@ -1,0 +1,31 @@
+/**
+ * The calls that retry or cancel jobs, and the one that tells their effects beforehand. They go through the client library, which repeats
+ * a call with its idempotency key. So a step outlasts a change of leader, is done once, and reports its true count.
+ */
+
+import type { CallOptions } from '../../client/index.ts';
+import { Attempts, call, keyFor, type StreamSource, sourceOf } from '../../client/raw.ts';
+import type { JobCount, Relatives } from '../../client/wire.ts';
+import { log } from '../log.ts';
+import type { Filter } from './calls.ts';
+
+const source = sourceOf<StreamSource>(log);
+
+const bodyOf = ({ state, tenant, error, id }: Filter) => ({
+  state,
+  tenant: tenant || undefined,
+  error,
+  ids: id === undefined ? undefined : [id],
+});
+
+/** One step of retrying or cancelling. Its state makes sure that a job which has moved on is left alone. */
+export function stepOf(queue: string, action: 'retry' | 'cancel', filter: Filter, cursor: string): Promise<JobCount> {
+  const input = { params: { name: queue }, body: { ...bodyOf(filter), cursor: cursor || undefined } };
+  return call(source, `POST /v1/queues/:name/${action}`, { ...input, key: keyFor(source), expects: 'count' }, {});
+}
+
+/** The other jobs that cancelling these would reach. Without a filter, those that deleting the queue would. */
+export function countRelatives(queue: string, filter?: Filter, options: CallOptions = {}): Promise<Relatives> {
+  const input = { params: { name: queue }, body: filter ? bodyOf(filter) : {}, tries: new Attempts('read') };
+  return call(source, 'POST /v1/queues/:name/relatives', { ...input, expects: 'parents' }, options);
+}
