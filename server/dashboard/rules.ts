@@ -18,7 +18,7 @@ const isRead = requestTestOf([
     ...under('/v1/queues', ['', '/:name']),
     ...under('/v1/queues/:name/', ['activity', 'count', 'job', 'job/events', 'jobs', 'steps', 'tenants']),
   ]),
-  ...callsOf('POST', ['/v1/queues/:name/outcomes']),
+  ...callsOf('POST', ['/v1/queues/:name/outcomes', '/v1/queues/:name/relatives']),
 ]);
 const isChange = requestTestOf(
   callsOf('POST', [
