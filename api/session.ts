@@ -63,7 +63,8 @@ export const endSession = call({
   id: 'endSession',
   path: '/session/end',
   summary: { en: 'Sign out from a browser', es: 'Cerrar sesión en un navegador' },
-  description: 'Clears the session cookie.',
+  description:
+    'Ends the session at all nodes, and clears its cookie. That is a write to the log, so it needs a majority of the nodes.',
   examples: [{ path: '/session/end', status: 200, answer: { signed_in: false } }],
 });
 

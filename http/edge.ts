@@ -8,6 +8,7 @@ import type { ClientWarning } from './answer/clientWarning.ts';
 import type { FixedAnswer } from './answer/fixedAnswer.ts';
 import type { LiveCalls } from './answer/liveCalls.ts';
 import type { Access } from './auth/access.ts';
+import type { SignOuts } from './auth/signOuts.ts';
 import type { Chaos } from './chaos.ts';
 import type { WebSockets } from './connections/upgrades.ts';
 import type { ClaimQueue } from './groups/claimQueue.ts';
@@ -39,6 +40,7 @@ export interface Edge extends HealthNeeds {
   readonly incidentHistory: IncidentHistory;
   /** Authenticates callers and checks their rights. */
   readonly access: Access;
+  readonly signOuts: SignOuts;
   /** Origins (`https://log.example`) whose pages may call this API, and whose host names this node answers to. */
   readonly allowedOrigins: readonly string[];
   /** More host names that this node answers to, in lower case. If there are any, it refuses other names on every address. */

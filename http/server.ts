@@ -26,6 +26,7 @@ import { ClientWarning } from './answer/clientWarning.ts';
 import { LiveCalls } from './answer/liveCalls.ts';
 import { createHandlers } from './app.ts';
 import { Access, type AccessOptions, type NamedToken } from './auth/access.ts';
+import { SignOuts } from './auth/signOuts.ts';
 import type { Chaos } from './chaos.ts';
 import type { Certificate } from './connections/certificate.ts';
 import { ClientResponse, Connections } from './connections/connections.ts';
@@ -123,7 +124,8 @@ export function createHttpServer(options: HttpOptions): HttpServer {
   const incidentHistory =
     options.incidentHistory ??
     new IncidentHistory({ nodeId: options.node.status().nodeId, release: version, file: null });
-  const access = new Access(options);
+  const signOuts = new SignOuts(options.node);
+  const access = new Access({ ...options, hasEnded: (session) => signOuts.has(session) });
   const groupMonitor = new GroupMonitor(options.node.streams);
   const longTurns = new Turns();
   const longReads = new LimitedReads(maxLongReads, (begin) => longTurns.run(begin));
@@ -145,6 +147,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     eventLoop: new EventLoop(),
     incidentHistory,
     access,
+    signOuts,
     allowedOrigins: options.allowedOrigins ?? [],
     allowedHosts: options.allowedHosts ?? [],
     kill: options.kill,
@@ -280,6 +283,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     incidentHistory.pulse();
     groupMonitor.pulse();
     edge.feed.pulse();
+    if (access.hasSeenSession) closeRevoked();
   };
 
   const listen = (): Promise<AddressInfo> =>
@@ -293,11 +297,15 @@ export function createHttpServer(options: HttpOptions): HttpServer {
       });
     });
 
-  const useTokens = (tokens: readonly NamedToken[]): number => {
-    access.replace(tokens);
+  /** Closes the connections whose token or session has lost a right that they need, and returns their number. */
+  const closeRevoked = (): number => {
     const revoked = [...edge.callSockets].filter((socket) => socket.hasRevokedCall);
     for (const socket of revoked) socket.terminate();
     return revoked.length + connections.closeWhere((call) => access.hasLostRight(call));
+  };
+  const useTokens = (tokens: readonly NamedToken[]): number => {
+    access.replace(tokens);
+    return closeRevoked();
   };
   const endLongLivedRequests = (): void => {
     edge.liveCalls.endAll();

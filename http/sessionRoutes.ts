@@ -1,8 +1,13 @@
 /** The routes for signing a browser in and out. */
 
-import { HttpError } from '../api/errors.ts';
+import { HttpError, orThrow } from '../api/errors.ts';
 import * as api from '../api/session.ts';
 import { koaRoute, route } from './routing/route.ts';
+import { type FailureReason, failureOf } from './streams/answers.ts';
+import { write } from './streams/calls.ts';
+
+/** How long signing out waits for a majority. The page waits for longer. */
+const signOutMs = 5000;
 
 /** Tells a page whether it must sign in before it can show anything. */
 export const getSession = route(api.getSession, ({ edge: { access }, ctx }) => {
@@ -22,7 +27,17 @@ export const postSession = koaRoute(api.postSession, ({ edge: { access }, ctx })
   return { signed_in: true };
 });
 
-export const endSession = koaRoute(api.endSession, ({ edge: { access }, ctx }) => {
+/** If this fails, the browser keeps its cookie, so that the page does not claim that the session has ended. */
+export const endSession = koaRoute(api.endSession, async ({ edge, ctx }) => {
+  const { access, signOuts } = edge;
+  const session = access.sessionOf(ctx);
+  if (session) {
+    const request = signOuts.admit(session);
+    const options = { timeoutMs: signOutMs, lamportTime: undefined };
+    const { head } = orThrow(await write(edge, [{ head: request, messages: [] }], options));
+    if (head?.kind === 'refused' && head.reason !== 'alreadyCreated')
+      throw failureOf(head.reason as FailureReason, request.name);
+  }
   ctx.setHeader('Set-Cookie', access.cookie(ctx.req));
   return { signed_in: false };
 });

@@ -3,7 +3,8 @@
  *
  * - Tokens are looked up by their digest, so timing reveals nothing about a token. Tokens never appear in logs or responses.
  * - The cookie holds an expiry time and a signature derived from the token, which cannot be recovered from it. Every node can
- *   therefore verify it without storing sessions, and changing the token invalidates all its cookies.
+ *   therefore verify it, and signing in works even without a majority. Changing the token invalidates all its cookies.
+ * - The log stores only the sessions that have ended early (signOuts.ts).
  * - Scripts cannot read the cookie (HttpOnly), and other sites cannot send it (SameSite=Strict, and the origin check in
  *   guards.ts).
  * - Other people may be able to read the digests in the token file, so cookies of named tokens are signed with a node secret too.
@@ -38,6 +39,14 @@ export interface AccessOptions {
   readonly isEmbedded?: boolean;
   /** Signs the cookies of named tokens. Unless all nodes share it, a browser must sign in at each node. */
   readonly sessionSecret?: string | undefined;
+  /** Whether somebody has signed out of this session. */
+  readonly hasEnded?: (session: Session) => boolean;
+}
+
+/** A session is known by the millisecond in which it expires. */
+export interface Session {
+  readonly caller: Caller;
+  readonly expiresAt: number;
 }
 
 type Credentials = Pick<Exchange, 'headers'>;
@@ -45,7 +54,7 @@ type Credentials = Pick<Exchange, 'headers'>;
 const cookieName = 'dlog_session';
 const cookieSeconds = 7 * 24 * 3600;
 /** The expiry time and the signature, followed by the token's name if it is a named token. */
-const cookiePattern = /^(\d{1,12})\.([\w-]{43})(?:\.([\w.@-]{1,64}))?$/;
+const cookiePattern = /^(\d{1,15})\.([\w-]{43})(?:\.([\w.@-]{1,64}))?$/;
 /** Size of the cache of valid Authorization headers, which saves computing a digest for every request. */
 const headerCacheMax = 256;
 
@@ -67,13 +76,16 @@ export class Access {
   readonly #sessionSecret: string | Buffer;
   readonly #advice: { readonly hint?: string };
   readonly #nowMs: () => number;
+  readonly #hasEnded: AccessOptions['hasEnded'];
+  /** Until a browser has called, no connection can belong to a session. */
+  hasSeenSession = false;
   #named: readonly NamedToken[] | undefined;
   #byDigest: ReadonlyMap<string, Caller> = new Map();
   #keyGrants: readonly Grant[] = [];
   readonly #known = new Map<string, Caller>();
 
   constructor(
-    { apiToken, tokens, tokenFor, isEmbedded, sessionSecret }: AccessOptions,
+    { apiToken, tokens, tokenFor, isEmbedded, sessionSecret, hasEnded }: AccessOptions,
     nowMs: () => number = Date.now,
   ) {
     this.#ownKey = apiToken === undefined ? undefined : digest(apiToken);
@@ -81,6 +93,7 @@ export class Access {
     this.tokenFor = tokenFor ?? 'all';
     this.#advice = isEmbedded ? { hint: embeddedHint } : {};
     this.#nowMs = nowMs;
+    this.#hasEnded = hasEnded;
     this.#use(tokens);
   }
 
@@ -144,7 +157,7 @@ export class Access {
 
   /** Identifies the caller by the Authorization header or by the session cookie. */
   callerOf(ctx: Credentials): Caller | undefined {
-    return this.bearerOf(ctx) ?? this.#signedIn(ctx);
+    return this.bearerOf(ctx) ?? this.sessionOf(ctx)?.caller;
   }
 
   /** Looks the token up by its digest, so that timing reveals nothing about it. */
@@ -160,16 +173,19 @@ export class Access {
     return caller;
   }
 
-  #signedIn({ headers: { cookie } }: Credentials): Caller | undefined {
+  sessionOf({ headers: { cookie } }: Credentials): Session | undefined {
     if (cookie === undefined) return undefined;
     for (const part of cookie.split(';')) {
       const [key, value = ''] = part.trim().split('=', 2);
       const [, expiry = '', signature = '', name] = (key === cookieName && cookiePattern.exec(value)) || [];
-      if (signature === '' || Number(expiry) * 1000 <= this.#nowMs()) continue;
+      if (signature === '' || Number(expiry) <= this.#nowMs()) continue;
       const isSigned = (by: Caller): boolean => timingSafeEqual(digest(signature), digest(this.#sign(by, expiry)));
       const callers = name === undefined ? this.#owners : (this.#named ?? []).filter((token) => token.name === name);
       const caller = callers.find(isSigned);
-      if (caller) return caller;
+      if (caller === undefined) continue;
+      this.hasSeenSession = true;
+      const session = { caller, expiresAt: Number(expiry) };
+      if (!this.#hasEnded?.(session)) return session;
     }
     return undefined;
   }
@@ -189,7 +205,7 @@ export class Access {
   /** The value of `Set-Cookie`: a session that lasts a week or, without a caller, one that has expired. */
   cookie(req: IncomingMessage, caller?: Caller): string {
     const seconds = caller ? cookieSeconds : 0;
-    const expiry = `${Math.floor(this.#nowMs() / 1000) + seconds}`;
+    const expiry = `${this.#nowMs() + seconds * 1000}`;
     // A proxy that terminates TLS sets this header. A client that forges it only loses its own cookie.
     const isSecure = isEncrypted(req) || req.headers['x-forwarded-proto'] === 'https';
     const name = caller === undefined || caller === this.#owner ? '' : `.${caller.name}`;

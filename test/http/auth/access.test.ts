@@ -132,7 +132,7 @@ Cookie('is valid until it expires or the token changes', () => {
   assert.not.ok(at(access, cookie));
 });
 Cookie(
-  'is reported by GET /session, and cleared by POST /session/end',
+  'is reported by GET /session, and ended by POST /session/end, with its copies and their tails, but no other',
   inWorld(async (world) => {
     const { port } = world;
     assert.equal(JSON.parse(String((await call(port, '/session')).body)), { token_for: 'all', signed_in: false });
@@ -140,8 +140,14 @@ Cookie(
     const known = await call(port, '/session', { headers: { Cookie } });
     const caller = { name: 'API_TOKEN', may: ['metrics', 'read', 'write', 'admin'] };
     assert.equal(known.json, { token_for: 'all', signed_in: true, ...caller });
+    const other = await signIn(world);
+    const tail = await fetch(`http://127.0.0.1:${port}/messages`, { headers: { Cookie, Accept: 'text/event-stream' } });
+    assert.is(tail.status, 200);
     const end = await call(port, '/session/end', { method: 'POST', headers: { Cookie } });
     assert.match(String(end.headers['set-cookie']), /^dlog_session=; Path=\/; Max-Age=0/);
+    assert.is(await statusOf(world, '/messages', { headers: { Cookie } }), 401);
+    assert.is(await statusOf(world, '/messages', { headers: { Cookie: other } }), 200);
+    assert.instance(await tail.text().catch((error) => error), Error);
   }, closed),
 );
 Cookie(
