@@ -4,11 +4,11 @@ import { declarationLastsMs, firstTryMs, maxDeclaredQueues, redeclareAfterMs } f
 import type { Nodes } from '../connection/nodes.ts';
 import { withOneDeadline } from '../runtime/deadline.ts';
 import { askLines } from '../streams/lines.ts';
-import { warnUser } from '../streams/warning.ts';
 import type { CallOptions } from '../types.ts';
 import type { QueueBody } from '../wire.ts';
 import type { QueueContext, QueueSettings, WorkerContext } from './context.ts';
 import { askQueue } from './requests.ts';
+import { warnIfUndeclared } from './undeclared.ts';
 
 /** For each client, and each queue with its limits, the time from which a producer declares it again. */
 const nextTimes = /* @__PURE__ */ new WeakMap<Nodes, Map<string, number>>();
@@ -37,9 +37,9 @@ export async function declareIfUsed(context: QueueContext, options: CallOptions)
 }
 
 /**
- * Runs a producer's write. A client's first one declares the queue at the same time, and so does one every few minutes. The write
- * neither waits for that nor depends on it, because the nodes also take over the jobs that were added earlier. If the
- * declaration fails, a later write repeats it.
+ * Runs a write that does not declare all that its queue needs: a schedule, or a job with `keepFinished`. A client's first one declares
+ * the queue at the same time, and so does one every few minutes. The write does not depend on that, because the nodes also take over the
+ * jobs that were added earlier. If the declaration fails, a later write repeats it.
  */
 export function whileDeclaring<R>(
   context: WorkerContext,
@@ -64,18 +64,7 @@ export function whileDeclaring<R>(
   });
   const lacksLimits = declare(context, bounds).then(
     () => void times.set(key, now + declarationLastsMs),
-    (error) => {
-      // The write goes ahead, because its jobs can still run once the name or a group is free.
-      if (error.code !== 'GROUP_DIFFERS' && error.code !== 'GROUP_LIMIT') return !!keepFinished;
-      times.set(key, Infinity);
-      // A worker may have capacity for a queue that a producer has none for.
-      const warning =
-        error.code === 'GROUP_LIMIT'
-          ? `the jobs of the queue ${name} must wait: ${error.message}. ${error.hint}`
-          : `no worker can run the jobs of the queue ${name}: ${error.message}`;
-      warnUser(source, warning);
-      return false;
-    },
+    (error) => !warnIfUndeclared(source, name, error) && !!keepFinished,
   );
   // The program may end as soon as its call has.
   return write().then(async (result) => {

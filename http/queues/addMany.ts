@@ -27,7 +27,7 @@ import { replyTo } from '../streams/replies.ts';
 import { shortcutsOf, takenLeasesOf, unreadableLeases } from '../streams/shortcuts.ts';
 import { denialToAppend } from '../streams/transactions.ts';
 import { newIdFor } from './adding.ts';
-import { denialToAdd } from './calls.ts';
+import { denialToAdd, errorForChange } from './calls.ts';
 import { JobAppends, type ListedJob } from './jobAppends.ts';
 
 type GivenJob = BodyOf<typeof api.addJobs>['jobs'][number];
@@ -51,6 +51,7 @@ class AddManyCall {
   #ids: Record<number, string> | undefined;
   #known: number[] = [];
   #leases: readonly string[] = [];
+  #undeclared: HttpError | undefined;
   #token: number;
   #hasAdded = false;
 
@@ -156,6 +157,7 @@ class AddManyCall {
     const head = { kind: 'putQueue', name: this.#queue, keep: null, isRestoring: null } as const;
     const result = await write(this.#edge, [{ head, messages: [] }], { timeoutMs, lamportTime });
     if (result instanceof HttpError) throw withOutcome(result, 'not_done');
+    if (result.head?.kind === 'refused') this.#undeclared = errorForChange(this.#edge, this.#queue, result.head);
   }
 
   /** Resolves with the jobs that the leader has left out. */
@@ -214,6 +216,7 @@ class AddManyCall {
     if (errors.length > 0) members += `,"errors":[${errors}]`;
     if (this.#ids) members += `,"ids":${JSON.stringify(this.#ids)}`;
     if (this.#leases.length > 0) members += `,"taken":[${this.#leases}]`;
+    if (this.#undeclared) members += `,"undeclared":${this.#undeclared.toJson(false)}`;
     return new JsonText(`{${members}}`);
   }
 }

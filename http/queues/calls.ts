@@ -5,6 +5,7 @@ import { HttpError, orThrow, refusalOf } from '../../api/errors.ts';
 import { newGroupOf } from '../../database/decide/jobs/declaring.ts';
 import { isActive, queueNamed } from '../../database/reading/jobState.ts';
 import { prefixOf } from '../../database/schema/jobNames.ts';
+import type { Refusal } from '../../database/schema/operations.ts';
 import type { StreamRequest } from '../../database/schema/requests.ts';
 import type { Group } from '../../database/table/groups/group.ts';
 import { requireRights } from '../auth/routeRights.ts';
@@ -121,5 +122,8 @@ async function writeChange(
   const result = await write(edge, [{ head, messages: [] }], { timeoutMs, lamportTime });
   if (result instanceof HttpError) throw result.repeatable();
   if (result.head?.kind !== 'refused') return result.at;
-  throw result.head.reason === 'tooManyGroups' ? noRoomForQueue(edge, name) : errorFor(result.head, name);
+  throw errorForChange(edge, name, result.head);
 }
+
+export const errorForChange = (edge: Edge, name: string, refusal: Refusal): HttpError =>
+  refusal.reason === 'tooManyGroups' ? noRoomForQueue(edge, name) : errorFor(refusal, name);

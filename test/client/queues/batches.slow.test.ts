@@ -50,7 +50,7 @@ test('the adds of all sessions are one request, which stores what single adds wo
 test("a new client's first burst is one request", (kit) =>
   withRequests(kit, async (log, requests) => {
     await Promise.all(numbers(200).map((n) => log.queue('q').add(n)));
-    assert.equal(routesOf(requests), ['q', 'add-many']);
+    assert.equal(routesOf(requests), ['add-many']);
   }));
 
 test('an invalid job fails as it would alone, and its neighbours are added', (kit) =>

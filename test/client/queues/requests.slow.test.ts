@@ -12,11 +12,11 @@ const test = queueTests(Requests);
 
 const linesOf = (requests: Request[]): string[] => requests.splice(0).map(({ line }) => line);
 
-test('a client declares a queue once, and status, progress and cancel are one request each', (kit) =>
+test('even the first add, and status, progress and cancel are one request each', (kit) =>
   withRequests(kit, async (log, requests) => {
     const job = await log.queue('q').add(1, { sequence: 's' });
     await log.session().queue('q').add(2);
-    assert.equal(linesOf(requests).sort(), [...Array(2).fill('POST /v1/queues/q/add-many'), 'PUT /v1/queues/q']);
+    assert.equal(linesOf(requests), Array(2).fill('POST /v1/queues/q/add-many'));
     await kit.advance(0);
     for (const call of ['status', 'progress', 'cancel'] as const) await job[call]();
     assert.equal(linesOf(requests), ['GET /v1/queues/q/job', 'GET /v1/queues/q/job', 'POST /v1/queues/q/job/cancel']);

@@ -18,9 +18,7 @@ for (const [code, notice] of [
 ]) {
   Notices(`a queue whose declaration gets ${code} is named once, and takes its jobs`, async () => {
     const refusal = { code, error: 'Refused', hint: 'Delete a group.' };
-    const { log, notices } = aClient(({ path }) =>
-      path.endsWith('/add-many') ? says(200, { known: [], left_out: [] }) : says(409, refusal),
-    );
+    const { log, notices } = aClient(() => says(200, { known: [], left_out: [], undeclared: refusal }));
     for (const value of [1, 2]) assert.ok((await log.queue('mail').add(value)).isNew);
     await log.close();
     assert.equal(notices, [notice]);
