@@ -45,6 +45,8 @@ export type { Inspection, LogFormat, LogLevel, PeerTls } from './config/variable
 
 export interface Config {
   readonly nodeId: number;
+  /** Whether this is a cluster of one that has no port for peers, because neither `NODE_ID` nor `PEERS` is set. */
+  readonly isSingle?: boolean;
   /** The address for clients. */
   readonly host: string;
   readonly port: number;
@@ -60,7 +62,8 @@ export interface Config {
   readonly isDataDirDefault?: boolean;
   /** A file that must exist in `dataDir` for the node to start, or null if none is required. */
   readonly dataMarker: string | null;
-  readonly logDir: string;
+  /** Null if the node logs only to stdout. */
+  readonly logDir: string | null;
   readonly logLevel: LogLevel;
   readonly logFormat: LogFormat;
   /** The address at which other nodes reach this one: `host:port`, or `:port` if the host is unknown. */
@@ -71,6 +74,8 @@ export interface Config {
   /** The token that has all rights, or null if there is none. */
   readonly apiToken: string | null;
   readonly tokenFor: TokenFor;
+  /** The named tokens of the variable `TOKENS`, as the lines of a token file. */
+  readonly tokens?: string | null;
   /** The path of the file of named tokens. */
   readonly tokensFile: string | null;
   /** The paths of the certificate and its key, or null for plain HTTP. */
@@ -108,7 +113,14 @@ export const faultLines = (faults: readonly ConfigFault[]): string[] =>
 /** The secret of nodes that have neither a token nor a secret of their own. It is public, so it only keeps out accidental connections. */
 export const loopbackSecret = 'peers-on-loopback-only';
 
-export const hasToken = ({ apiToken, tokensFile }: Config): boolean => apiToken !== null || Boolean(tokensFile);
+export const hasToken = ({
+  apiToken,
+  tokens,
+  tokensFile,
+}: Pick<Config, 'apiToken' | 'tokens' | 'tokensFile'>): boolean => Boolean(apiToken ?? tokens ?? tokensFile);
+
+/** The id of a single node is that of an embedded one, so each can take over the other's folder. */
+const singleNodeId = 1;
 
 const mib = 1024 * 1024;
 const addressOf = (host: string, port: number): string => `${host.includes(':') ? `[${host}]` : host}:${port}`;
@@ -122,19 +134,26 @@ export const logFormatOf = (env: Environment): LogFormat =>
 
 export function readConfig(env: Environment, readText: ReadText): ConfigOutcome {
   const reader = new Reader(env, readText);
-  const nodeId = reader.integer('NODE_ID', undefined);
+  const isSingle = reader.text('NODE_ID') === undefined && reader.text('PEERS') === undefined;
+  const nodeId = isSingle ? singleNodeId : reader.integer('NODE_ID', undefined);
   const idKnown = reader.faults.length === 0;
   const port = reader.integer('PORT', idKnown ? inPortRange(nodeId, 1024) : 1);
-  const listed = reader.peers();
+  const listed = isSingle ? [] : reader.peers();
   const own = listed?.find(({ id }) => id === nodeId);
-  const peerPort = reader.integer('PEER_PORT', own?.port ?? inPortRange(port + 1000, 1));
+  const peerPort = isSingle ? 0 : reader.integer('PEER_PORT', own?.port ?? inPortRange(port + 1000, 1));
   const peers = (listed ?? []).filter(({ id }) => id !== nodeId).sort((a, b) => a.id - b.id);
   const voters = [...peers.map(({ id }) => id), nodeId].sort((a, b) => a - b);
   const remote = (listed ?? []).some(({ host }) => !isLoopback(host));
-  const host = reader.host('HOST', '127.0.0.1');
-  const peerHost = reader.host('PEER_HOST', remote ? '0.0.0.0' : '127.0.0.1');
-
   const clusterSecret = reader.clusterSecret();
+  const access = {
+    apiToken: reader.secret('API_TOKEN', tokenAccepted, 1, tokenLengthMax),
+    tokenFor: reader.word('API_TOKEN_FOR', tokenUses, 'all'),
+    tokens: reader.namedTokens(),
+    tokensFile: reader.text('TOKENS_FILE') ?? null,
+  };
+  const servesOtherMachines = isSingle && hasToken(access) && access.tokenFor === 'all';
+  const host = reader.host('HOST', servesOtherMachines ? '0.0.0.0' : '127.0.0.1');
+  const peerHost = reader.host('PEER_HOST', remote ? '0.0.0.0' : '127.0.0.1');
   const timing: TimingConfig = {
     heartbeatMs: reader.integer('HEARTBEAT_MS', defaultTiming.heartbeatMs),
     suspectMs: reader.integer('SUSPECT_MS', defaultTiming.suspectMs),
@@ -144,24 +163,23 @@ export function readConfig(env: Environment, readText: ReadText): ConfigOutcome 
   };
   const config: Config = {
     nodeId,
+    isSingle,
     host,
     port,
     peerHost,
     peerPort,
-    peerAddress: own ? addressOf(own.host, own.port) : addressOf(isWildcard(peerHost) ? '' : peerHost, peerPort),
+    peerAddress: isSingle ? '' : addressOf(own?.host ?? (isWildcard(peerHost) ? '' : peerHost), own?.port ?? peerPort),
     peers: Object.freeze(peers.map((peer) => Object.freeze(peer))),
     voters: Object.freeze(voters),
     dataDir: reader.text('DATA_DIR') ?? `data/${nodeId}`,
     isDataDirDefault: reader.text('DATA_DIR') === undefined,
     dataMarker: reader.text('DATA_MARKER') ?? null,
-    logDir: reader.text('LOG_DIR') ?? 'logs',
+    logDir: reader.text('LOG_DIR') ?? (isSingle ? null : 'logs'),
     logLevel: reader.word('LOG_LEVEL', levels, 'info'),
     logFormat: reader.word('LOG_FORMAT', formats, 'bunyan'),
     clusterSecret,
     peerTls: reader.word('PEER_TLS', tlsUses, 'preferred'),
-    apiToken: reader.secret('API_TOKEN', tokenAccepted, 1, tokenLengthMax),
-    tokenFor: reader.word('API_TOKEN_FOR', tokenUses, 'all'),
-    tokensFile: reader.text('TOKENS_FILE') ?? null,
+    ...access,
     tls: reader.pair('TLS_CERT', 'TLS_KEY'),
     priority: reader.integer('NODE_PRIORITY', 0),
     autoVote: reader.flag('AUTO_VOTE'),
@@ -190,9 +208,21 @@ export function readConfig(env: Environment, readText: ReadText): ConfigOutcome 
   if (listed !== undefined && idKnown && !isJoining && (voters.length % 2 === 0 || voters.length > votersMax)) {
     reader.fault('PEERS', `${peersAccepted} (there are ${voters.length}, including this node)`);
   }
+  if (isSingle) noteNeedsOfSingleNode(reader);
   noteRelations(config, reader);
   noteOpenPorts(config, remote, reader);
   return reader.faults.length > 0 ? { faults: reader.faults } : { ok: Object.freeze(config) };
+}
+
+function noteNeedsOfSingleNode(reader: Reader): void {
+  // A default would put the data on a container's own disk, which the next deploy throws away.
+  if (reader.text('DATA_DIR') === undefined)
+    reader.fault('DATA_DIR', 'a folder on a lasting disk; required for a single node, which has no NODE_ID and PEERS');
+  // Nodes that were meant to form one cluster must not each begin a log of their own.
+  const forPeers = ['CLUSTER_SECRET', 'CLUSTER_SECRET_FILE', 'PEER_PORT', 'PEER_HOST'].find((name) =>
+    reader.text(name),
+  );
+  if (forPeers) reader.fault('PEERS', `${peersAccepted}; required with NODE_ID, because ${forPeers} is set`);
 }
 
 /** Reports values that are valid on their own but inconsistent with each other. */
@@ -205,6 +235,7 @@ function noteRelations(config: Config, reader: Reader): void {
   if (config.archive !== null && config.memory && reader.isSound('MEMORY')) {
     reader.fault('ARCHIVE_URL', 'only without MEMORY, because an archive needs a log on disk');
   }
+  if (config.tokens && config.tokensFile) reader.fault('TOKENS_FILE', 'only one of TOKENS and TOKENS_FILE');
   if (port === peerPort && reader.isSound('PORT', 'PEER_PORT')) {
     reader.fault('PEER_PORT', 'a port other than PORT', `${peerPort}`);
   }
@@ -213,14 +244,14 @@ function noteRelations(config: Config, reader: Reader): void {
 /** Reports settings that would let in callers or peers whom the operator has not chosen to let in. */
 function noteOpenPorts(config: Config, remote: boolean, reader: Reader): void {
   const { host, peerHost, peers, tokenFor } = config;
-  if (reader.isSound('API_TOKEN', 'API_TOKEN_FILE', 'API_TOKEN_FOR', 'HOST')) {
-    const tokens = 'API_TOKEN, API_TOKEN_FILE or TOKENS_FILE';
+  if (reader.isSound('API_TOKEN', 'API_TOKEN_FILE', 'API_TOKEN_FOR', 'TOKENS', 'HOST')) {
+    const tokens = 'API_TOKEN, API_TOKEN_FILE, TOKENS or TOKENS_FILE';
     if (hasToken(config)) {
       if (tokenFor === 'nothing') reader.fault('API_TOKEN_FOR', `nothing only without ${tokens}`);
     } else if (tokenFor !== 'nothing' && reader.text('API_TOKEN_FOR') !== undefined) {
       reader.fault('API_TOKEN_FOR', `${tokenFor} only together with ${tokens}`);
     } else if (tokenFor !== 'nothing' && !isLoopback(host)) {
-      const why = `required (or API_TOKEN_FILE or TOKENS_FILE) because other machines can reach HOST=${host}`;
+      const why = `required (or API_TOKEN_FILE, TOKENS or TOKENS_FILE) because other machines can reach HOST=${host}`;
       reader.fault('API_TOKEN', `${tokenAccepted}; ${why}. To let everybody read and write, set API_TOKEN_FOR=nothing`);
     }
   }

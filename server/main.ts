@@ -142,7 +142,7 @@ async function main(): Promise<void> {
   logger.write(
     'info',
     'node_listening',
-    `clients on ${config.tls ? 'https' : 'http'}://${config.host}:${config.port}, peers on ${config.peerPort}`,
+    `clients on ${config.tls ? 'https' : 'http'}://${config.host}:${config.port}, ${config.isSingle ? 'no peers' : `peers on ${config.peerPort}`}`,
   );
   reportChanges(serving.facade);
 }

@@ -95,7 +95,11 @@ function beforeOf(given: Arguments): Before | null {
 function nodeIdOf(given: Arguments, reader: Reader): NodeId | undefined {
   if (given.has('node-id')) return given.integer('node-id', { min: 1, max: maxNodeId });
   if (reader.text('NODE_ID') !== undefined) return reader.integer('NODE_ID', undefined);
-  return given.refuse('node-id', 'the id of the node that will run on DIR', '(nothing given, and no NODE_ID)');
+  return given.refuse(
+    'node-id',
+    'the id of the node that will run on DIR, which is 1 for a single node',
+    '(nothing given, and no NODE_ID)',
+  );
 }
 
 /** Like a node, this writes nothing without the `DATA_MARKER` file, because the data disk may not be mounted. */

@@ -20,7 +20,7 @@ export const token: Command = {
   summary: 'create a named token with its own rights, for a person or a program',
   help: `${name} NAME --may RIGHTS [--file FILE]
 
-Prints a new token, which is shown only once. For nodes to accept it, add its line to the file named by their TOKENS_FILE.
+Prints a new token, which is shown only once. For nodes to accept it, add its line to their TOKENS_FILE, or to their variable TOKENS.
 
   --may RIGHTS          one or more of ${rights.join(', ')}, separated by commas, or of these:
                           read:PREFIX, write:PREFIX   only the streams whose names begin with PREFIX, such as orders/ or orders-*
@@ -44,7 +44,7 @@ Prints a new token, which is shown only once. For nodes to accept it, add its li
     if (given.faults.length > 0 || may === undefined) return reportFaults(name, given.faults, io.stderr);
     const { token, line } = makeToken(who, may);
     const file = given.text('file');
-    let where = `On each node, add this line to the file named by TOKENS_FILE:\n${line}`;
+    let where = `On each node, add this line to the file named by TOKENS_FILE, or to the variable TOKENS:\n${line}`;
     if (file !== undefined) {
       try {
         where = `Its line was added to ${file}, which each node needs as TOKENS_FILE.${add(line, who, file)}`;

@@ -4,6 +4,7 @@
  * After an error, a method returns a fallback value so that reading can continue and all errors are reported together. Errors
  * never contain the value of a secret.
  */
+import { parseTokens } from '../../http/auth/tokenFile.ts';
 import { type ArchiveLocation, parseArchiveUrl } from '../../storage/archive/location.ts';
 import { messageOf } from '../messageOf.ts';
 import {
@@ -19,6 +20,7 @@ import {
   secretAccepted,
   secretLengthMin,
   tokenLengthMax,
+  tokensAccepted,
 } from './variables.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -188,6 +190,15 @@ export class Reader {
       return null;
     }
     return words.join(' ');
+  }
+
+  /** Returns the lines of a token file. Many hosts allow no line breaks in a variable, but each line ends with its digest anyway. */
+  namedTokens(): string | null {
+    const lines = this.text('TOKENS')?.replaceAll(/(sha256:[\da-f]{64})[\s;]+/gi, '$1\n');
+    if (lines === undefined) return null;
+    const { faults } = parseTokens(lines);
+    if (faults.length > 0) this.fault('TOKENS', `${tokensAccepted} (${faults.join('; ')})`, hidden);
+    return lines;
   }
 
   /** Two file paths, of which either both or neither must be set. */

@@ -56,6 +56,7 @@ export const flag = '1, true, yes, on or 0, false, no, off';
 export const peersAccepted = `id@host:port,… : an odd number of voters from 1 to ${votersMax}, each id and each address once; IPv6 in brackets`;
 export const secretAccepted = `at least ${secretLengthMin} printable characters, no spaces; during rotation, two secrets separated by a space or newline`;
 export const tokenAccepted = `1 to ${tokenLengthMax} printable characters, no spaces`;
+export const tokensAccepted = 'the lines of a token file, separated by semicolons or line breaks';
 export const originsAccepted = 'https://name or http://name:port, …';
 export const hostsAccepted = 'name or .domain, … ; a list with `*` counts as unset';
 export const nodeUrlsAccepted = 'id@https://name or id@http://name:port/prefix, … ; each id once';
@@ -76,11 +77,16 @@ const integerRow = (name: IntegerName, byDefault: string, meaning: string): Vari
 export const variables: readonly Variable[] = [
   integerRow(
     'NODE_ID',
-    'required',
+    'required with `PEERS`; otherwise 1',
     "this node's id; the fit node with the highest `NODE_PRIORITY`, then the highest id, is the leader",
   ),
   integerRow('PORT', '`NODE_ID`, if that is 1024 or more', 'HTTP port for clients'),
-  { name: 'HOST', accepted: 'address or name', byDefault: '127.0.0.1', meaning: 'address to listen on for clients' },
+  {
+    name: 'HOST',
+    accepted: 'address or name',
+    byDefault: '127.0.0.1; 0.0.0.0 for a single node whose calls all need a token',
+    meaning: 'address to listen on for clients',
+  },
   integerRow('PEER_PORT', 'the port of this node in `PEERS`, or `PORT` + 1000', 'port for the other nodes'),
   {
     name: 'PEER_HOST',
@@ -91,14 +97,14 @@ export const variables: readonly Variable[] = [
   {
     name: 'PEERS',
     accepted: peersAccepted,
-    byDefault: 'required',
+    byDefault: 'required with `NODE_ID`',
     meaning:
       'the voters of a new cluster; the same on every node. An [additional node](operations.md#a-machine-is-lost) need not be listed, and joins through any that is running',
   },
   {
     name: 'DATA_DIR',
     accepted: 'folder',
-    byDefault: 'data/`NODE_ID`',
+    byDefault: 'data/`NODE_ID`; required for a single node',
     meaning: 'holds the log and identity; each node needs its own',
   },
   {
@@ -108,7 +114,12 @@ export const variables: readonly Variable[] = [
     meaning:
       'the node starts only if `DATA_DIR` contains this file. Create it once on the data disk, so that the node never runs on an empty mount point',
   },
-  { name: 'LOG_DIR', accepted: 'folder', byDefault: 'logs', meaning: 'holds `node_<id>.log`' },
+  {
+    name: 'LOG_DIR',
+    accepted: 'folder',
+    byDefault: 'logs; none for a single node, which then logs only to stdout',
+    meaning: 'holds `node_<id>.log`',
+  },
   {
     name: 'LOG_LEVEL',
     accepted: levels.join(', '),
@@ -150,11 +161,16 @@ export const variables: readonly Variable[] = [
       'which requests need a token; health checks never do. `nothing` [opens a node](security.md#open-nodes) that has no token',
   },
   {
+    name: 'TOKENS',
+    accepted: tokensAccepted,
+    byDefault: 'none',
+    meaning: '[additional tokens](security.md#tokens), each with a name and permissions',
+  },
+  {
     name: 'TOKENS_FILE',
     accepted: 'file',
     byDefault: 'none',
-    meaning:
-      '[additional tokens](security.md#tokens), each with a name and permissions; reloaded when the file changes',
+    meaning: 'reads those tokens from a file, and reloads it when it changes',
   },
   {
     name: 'TLS_CERT',

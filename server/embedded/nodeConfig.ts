@@ -12,8 +12,8 @@ export interface Place {
 }
 
 export function configOf({ dir, port = 0, compaction }: Place, token: string): Config {
-  // These two ports only satisfy the checks.
-  const outcome = readConfig({ NODE_ID: '1', PORT: '1', PEERS: '1@127.0.0.1:2' }, () => '');
+  // These values only satisfy the checks.
+  const outcome = readConfig({ PORT: '1', DATA_DIR: '.' }, () => '');
   const { ok: defaults } = outcome as { readonly ok: Config };
-  return { ...defaults, dataDir: dir, port, compaction, peerAddress: '', apiToken: token };
+  return { ...defaults, dataDir: dir, port, compaction, apiToken: token };
 }

@@ -41,7 +41,7 @@ export async function startOwnNode(
   const starting = { host: thisProcess, release, sharing, compaction, ...ids };
   let announced: Access | Starting = starting;
   const options = {
-    hasPeerPort: false,
+    isEmbedded: true,
     leaseHolders: keeper,
     draining: sharing === 'processes' ? briefDraining : undefined,
     companion: { write: () => writeAccess(dir, announced), isMissing: () => !existsSync(accessFileIn(dir)) },

@@ -19,7 +19,11 @@ export class CredentialFiles {
   readonly #followed = new Map<Credential, Following>();
 
   /** Throws if a file is invalid. */
-  constructor({ tls, tokensFile }: Pick<Config, 'tls' | 'tokensFile'>, log: LogLines, everyMs?: number) {
+  constructor(
+    { tls, tokens, tokensFile }: Pick<Config, 'tls' | 'tokens' | 'tokensFile'>,
+    log: LogLines,
+    everyMs?: number,
+  ) {
     if (tls) {
       const take = ([cert = '', key = '']: readonly string[]): string => this.#takeCertificate({ cert, key });
       this.#followed.set(
@@ -27,6 +31,7 @@ export class CredentialFiles {
         followFiles({ what: 'certificate (TLS_CERT, TLS_KEY)', paths: [tls.cert, tls.key], take }, log, everyMs),
       );
     }
+    if (tokens) this.tokens = tokensIn(tokens);
     if (tokensFile) {
       const take = ([text = '']: readonly string[]): string => this.#takeTokens(tokensIn(text));
       const salvage = (): Promise<string> => this.#salvageTokens(tokensFile);

@@ -34,6 +34,7 @@ import type { Logger } from '../logging/logger.ts';
 import { messageOf } from '../messageOf.ts';
 import { release } from '../release.ts';
 import { StartFault } from '../startFault.ts';
+import { untilLeading } from '../writable.ts';
 import { objectionOfArchive } from './archivedLog.ts';
 import { CredentialFiles, clearTextWarning } from './credentialFiles.ts';
 import { HistoryInFolder } from './historyFile.ts';
@@ -60,8 +61,8 @@ const rareChecks = { checkMs: 10_000 };
 
 export interface StartOptions {
   readonly clock?: Clock | undefined;
-  /** Without a port for peers, no other node can join, as with `openLog`. Default: true. */
-  readonly hasPeerPort?: boolean;
+  /** Whether `openLog` runs the node. It then checks by itself that the folder has no peers. */
+  readonly isEmbedded?: boolean;
   readonly leaseHolders?: LeaseHolders;
   /** How long the node waits for its clients when it stops. */
   readonly draining?: { readonly leaveMs: number; readonly stopGraceMs: number } | undefined;
@@ -70,15 +71,16 @@ export interface StartOptions {
 }
 
 /**
- * Starts the node, and resolves as soon as it listens, before it has read its log. On failure it closes what it had opened, and
+ * Starts the node, and resolves as soon as it listens. Only a single node reads its log first. On failure it closes what it had opened, and
  * rejects with a `StartFault`.
  */
 export async function startNode(
   config: Config,
   logger: Logger,
   on: NodeListeners,
-  { clock = realClock, hasPeerPort = true, leaseHolders, draining, companion }: StartOptions = {},
+  { clock = realClock, isEmbedded = false, leaseHolders, draining, companion }: StartOptions = {},
 ): Promise<StartedNode> {
+  const hasPeerPort = !config.isSingle;
   const closers: (() => unknown)[] = [];
   /** Closes everything in reverse order. A failure is logged and does not keep the rest open. */
   const close = async (): Promise<void> => {
@@ -134,6 +136,14 @@ export async function startNode(
       `. DATA_MARKER requires this file: is the disk for ${dataDir} mounted? On a new disk, create the file yourself`,
     );
   }
+  const owner = ownerOf(dataDir) ?? config.nodeId;
+  const mustBeAlone = config.isSingle && !isEmbedded;
+  const refuseMember = (): Promise<never> =>
+    refuse(
+      'data_folder_refused',
+      `${dataDir} belongs to node ${owner} of a cluster, so it cannot run as a single node. Set NODE_ID=${owner} and that cluster's PEERS`,
+    );
+  if (mustBeAlone && owner !== config.nodeId) await refuseMember();
   const isNamedById = basename(dataDir) === `${config.nodeId}`;
   const emptyLog = isNamedById && emptyLogWarning(dirname(dataDir), [config.nodeId, ...config.voters]);
   if (emptyLog) {
@@ -159,7 +169,7 @@ export async function startNode(
           log: logger,
           companion,
           // A program may delete the folder of a node that it has not stopped. That one fails only if it writes again.
-          onLost: ({ kind, message }) => (kind !== 'deleted' || !hasPeerPort) && failed(message),
+          onLost: ({ kind, message }) => (kind !== 'deleted' || isEmbedded) && failed(message),
           survivesDeletion: config.memory,
         });
       }),
@@ -187,7 +197,7 @@ export async function startNode(
   }
 
   // The node will refuse another node's folder, which must then be as it was.
-  const isForeign = (ownerOf(dataDir) ?? config.nodeId) !== config.nodeId;
+  const isForeign = owner !== config.nodeId;
   const historyFile = config.memory || isForeign ? null : new HistoryInFolder(folder, config.nodeId, logger);
   closers.push(() => historyFile?.close());
   let agreedClock: AgreedClock | undefined;
@@ -219,7 +229,7 @@ export async function startNode(
     timing: config.timing,
     segmentBytes: config.segmentBytes,
     firstSegmentBytes: config.peers.length === 0 ? firstSegmentBytes : undefined,
-    restsDisk: !hasPeerPort,
+    restsDisk: isEmbedded,
     streamLimits: config.streamLimits,
     streamSizes: { ...streamSizes, hashSeed: randomInt(2 ** 32) },
     memory: config.memory,
@@ -262,7 +272,7 @@ export async function startNode(
       ...draining,
       keepAliveMs: config.keepAliveMs,
       longPollMs: config.longPollMs,
-      ...(!hasPeerPort && rareChecks),
+      ...(isEmbedded && rareChecks),
     },
     incidentHistory,
     apiToken: config.apiToken ?? undefined,
@@ -273,7 +283,7 @@ export async function startNode(
     sessionSecret: config.clusterSecret?.split(' ').sort()[0],
     certificate: credentials.certificate,
     ...(chaos && { kill, chaos }),
-    isEmbedded: !hasPeerPort,
+    isEmbedded,
     showsActors: config.inspect !== 'off',
     ...(config.inspect === 'all' && { inspect: (take) => inspectActors(node.root, take) }),
   });
@@ -294,6 +304,9 @@ export async function startNode(
     const { status, error } = node.root.getSnapshot();
     return status === 'error' ? messageOf(error) : undefined;
   };
+  // Only its log says whether a node has peers.
+  if (mustBeAlone && (await untilLeading(node.facade, () => failure() !== undefined)) === 'hasPeers')
+    await refuseMember();
   return {
     facade: node.facade,
     port,

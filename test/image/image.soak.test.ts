@@ -5,14 +5,16 @@
 import { createHash } from 'node:crypto';
 import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { packInto } from '../package/project.ts';
+import { filesIn } from '../support/manual.ts';
 import { allowed } from '../support/needs.ts';
 import { printNote, until } from '../support/realCluster.ts';
 import { writeBaseImage } from './baseImage.ts';
 import { LoopbackRegistry } from './loopbackRegistry.ts';
-import { apiToken, IsolatedPodman, reasonAgainstContainers } from './ownPodman.ts';
+import { apiToken, type Ended, IsolatedPodman, reasonAgainstContainers } from './ownPodman.ts';
 
 const root = join(import.meta.dirname, '../../');
 const imageScript = join(import.meta.dirname, '../../scripts/image/main.ts');
@@ -341,6 +343,68 @@ run('is not started by compose.yaml without a secret, which says how to create o
   assert.is.not(code, 0);
   assert.match(stdout + stderr, /compose\.yaml says at its beginning/);
 });
+
+run(
+  'is not needed by the application of the guide to deploying, which moves from openLog to three containers',
+  async () => {
+    const own = await podmanWithImage();
+    const folder = join(own.folder, 'shop');
+    mkdirSync(folder);
+    const guide = 'docs/guides/deploying.md';
+    for (const [name, text] of Object.entries(filesIn(guide, 'Three containers')))
+      writeFileSync(
+        join(folder, name),
+        text.replace(/^FROM .*/m, 'FROM localhost/base:test').replace('build: .', 'image: localhost/shop'),
+      );
+    const succeed = async (running: Promise<Ended>): Promise<string> => {
+      const { code, stdout, stderr } = await running;
+      assert.is(code, 0, `${stdout}${stderr}`);
+      return stdout;
+    };
+    const tarball = basename(packInto(folder));
+    const before = `
+    const log = await (await import('distributed-log')).openLog({ dir: 'data' });
+    await log.queue('greetings').add('Zoe', { id: 'old' });
+    await log.close();`;
+    const prepare = `cd "$0"; npm init --yes; npm pkg set type=module; npm install "./$1"; node --input-type=module -e "$2"`;
+    await succeed(own.outside(['sh', '-ec', prepare, folder, tarball, before]));
+    // Compose runs without a network, so the image is built beforehand, with this machine's settings for the registry.
+    const npmrc = `--volume=${join(own.folder, 'npmrc')}:/root/.npmrc`;
+    await succeed(own.outside(['podman', 'build', npmrc, '--tag=shop', folder]));
+
+    const compose = (...args: string[]) => succeed(own.inside(['podman-compose', ...args], folder));
+    const [copy = ''] = /(?<=^docker )compose run .*/m.exec(readFileSync(join(root, guide), 'utf8')) ?? [];
+    await succeed(own.inside(['sh', '-ec', `podman-${copy}`], folder));
+    const greet = (name: string): Promise<string> =>
+      until(
+        'the web server',
+        async () => {
+          const { status, text } = await own.call(3000, '/', '--data', name);
+          return status === 0 ? undefined : text;
+        },
+        60_000,
+        200,
+      );
+    await compose('up', '--detach', '--no-build');
+    assert.is(await greet('Ann'), 'Hello, Ann!');
+
+    await own.podman('kill', 'shop_log_1');
+    const duringCrash = greet('Bob');
+    await own.podman('start', 'shop_log_1');
+    assert.is(await duringCrash, 'Hello, Bob!');
+
+    for (const name of ['shop_web_1', 'shop_worker_1', 'shop_log_1']) {
+      await own.podman('stop', '--time=30', name);
+      assert.is(await own.podman('inspect', '--format={{.State.ExitCode}}', name), '0', name);
+    }
+    assert.not.match(await own.podman('logs', 'shop_log_1'), /EACCES/);
+    await compose('down');
+    await compose('up', '--detach', '--no-build');
+    assert.is(await greet('Cy'), 'Hello, Cy!');
+    assert.match((await own.call(8001, '/v1/queues/greetings/job?id=old')).text, 'Hello, Zoe!');
+    await compose('down', '--timeout', '30');
+  },
+);
 
 // ------------------------------------------------------------------------------------------------------------ push
 

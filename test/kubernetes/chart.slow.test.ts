@@ -147,7 +147,7 @@ run('has safe defaults', () => {
   const config = configOf(manifests, 1);
   const volumeAt = (path: string): string => node.volumeMounts.find(({ mountPath }: Yaml) => mountPath === path).name;
   assert.equal(
-    [volumeAt(config.dataDir), volumeAt(config.logDir)],
+    [volumeAt(config.dataDir), volumeAt(config.logDir ?? '')],
     [set.volumeClaimTemplates[0].metadata.name, 'logs'],
   );
   assert.not('storageClassName' in set.volumeClaimTemplates[0].spec, 'an empty name would turn off the default class');

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { makeToken, tokensIn } from '../../http/auth/tokenFile.ts';
 import { configTable, variables } from '../../server/config/variables.ts';
 import {
   type Config,
@@ -37,6 +38,35 @@ const readFrom =
     if (text === undefined) throw new Error(`no such file: ${path}`);
     return text;
   };
+
+const single = { NODE_ID: '', PEERS: '', PORT: '65000', DATA_DIR: '/data' };
+
+Reading('describes a single node without NODE_ID and PEERS, which other machines reach only with a token', () => {
+  const { nodeId, voters, isSingle, logDir } = configOf(single);
+  assert.equal([nodeId, voters, isSingle, logDir], [1, [1], true, null]);
+  const hosts = [{}, { API_TOKEN: 't' }, { API_TOKEN: 't', API_TOKEN_FOR: 'writes' }, { API_TOKEN_FOR: 'nothing' }].map(
+    (env) => configOf({ ...single, ...env }).host,
+  );
+  assert.equal(hosts, ['127.0.0.1', '0.0.0.0', '127.0.0.1', '127.0.0.1']);
+});
+
+Reading('refuses a single node without a folder, or one that seems meant for a cluster', () => {
+  assert.equal(faulty({ ...single, DATA_DIR: '' }), ['DATA_DIR']);
+  assert.equal(faulty({ ...single, PORT: '8001', PEERS: three }), ['NODE_ID']);
+  for (const env of [{ NODE_ID: '8001', PORT: '8001' }, { CLUSTER_SECRET: secret }, { PEER_PORT: '9000' }])
+    assert.equal(faulty({ ...single, ...env }), ['PEERS']);
+});
+
+Reading('takes named tokens from a variable, however its lines are separated, and never shows it', () => {
+  const lines = [makeToken('web', ['write:jobs/a;b/']).line, makeToken('ann', ['read']).line];
+  for (const separator of ['\n', '\r\n\r\n', ';', '; ', ' ']) {
+    const { tokens } = configOf({ ...single, TOKENS: lines.join(separator) });
+    assert.equal(tokensIn(tokens ?? ''), tokensIn(lines.join('\n')));
+  }
+  const [refused] = faultsOf({ ...single, TOKENS: 'web read dlog_secret' });
+  assert.equal([refused?.variable, JSON.stringify(refused).includes('dlog_secret')], ['TOKENS', false]);
+  assert.equal(faulty({ ...single, TOKENS: lines[0], TOKENS_FILE: 'tokens' }), ['TOKENS_FILE']);
+});
 
 Reading('compacts by default, and refuses a COMPACTION that it does not know', () => {
   const compacts = (COMPACTION: string): unknown => configOf({ COMPACTION }).compaction;
@@ -206,8 +236,8 @@ Reading('turns actor inspection off by default', () => {
 Reading('says what is not set', () => {
   const outcome = readConfig({}, readFrom({}));
   assert.equal('faults' in outcome && faultLines(outcome.faults).map((line) => line.split(';')[0]), [
-    'NODE_ID: (not set)',
-    'PEERS: (not set)',
+    'PORT: (not set)',
+    'DATA_DIR: (not set)',
   ]);
 });
 

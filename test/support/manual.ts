@@ -16,15 +16,15 @@ export interface Example {
   readonly output: string | RegExp | undefined;
 }
 
-/** A block that starts with a comment such as `// main.ts` is a file of the reader's project, and not a whole program. */
-const fileNameOf = (code: string): string | undefined => /^\/\/ (\S+\.ts)\n/.exec(code)?.[1];
+/** A block that starts with a comment such as `// main.ts` or `# Dockerfile` is a file of the reader's project, and not a whole program. */
+const fileNameOf = (code: string): string | undefined => /^(?:\/\/|#) (\S+\.(?:ts|yaml)|Dockerfile)\n/.exec(code)?.[1];
 
 /** The files that a page shows below one of its headings, by their paths. */
 export function filesIn(page: string, heading: string): Record<string, string> {
   const sections = readFileSync(new URL(page, root), 'utf8').split(/^## /m);
   const section = sections.find((text) => text.startsWith(`${heading}\n`));
   if (section === undefined) throw new Error(`${page} has no heading "${heading}"`);
-  const blocks = [...section.matchAll(/^```ts\n(.*?)^```$/gms)].map(([, code = '']) => code);
+  const blocks = [...section.matchAll(/^```\w+\n(.*?)^```$/gms)].map(([, code = '']) => code);
   return Object.fromEntries(blocks.map((code) => [fileNameOf(code), code]).filter(([name]) => name !== undefined));
 }
 

@@ -178,7 +178,7 @@ const withoutOwn = (env: NodeJS.ProcessEnv): NodeJS.ProcessEnv =>
   Object.fromEntries(
     Object.entries(env).filter(
       ([name]) =>
-        !/^(NODE_ID|NODE_PRIORITY|MEMORY|LOG_LEVEL|API_TOKEN|TOKENS_FILE|TLS_|CLUSTER_SECRET|NODE_CHANNEL|NODE_EXTRA_CA)/.test(
+        !/^(NODE_ID|NODE_PRIORITY|MEMORY|LOG_LEVEL|API_TOKEN|TOKENS|TLS_|CLUSTER_SECRET|NODE_CHANNEL|NODE_EXTRA_CA)/.test(
           name,
         ),
     ),
