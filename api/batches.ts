@@ -50,7 +50,7 @@ const addedJobs = shape.object('The jobs that were not added. All others were.',
     ),
   ),
   taken: shape.optional(takenLeases),
-  undeclared: shape.optional(errorShape),
+  warning: shape.optional(shape.text('Why the queue cannot be declared, so that its jobs must wait.')),
 });
 
 /** The handler checks the rights to each job's streams. */
@@ -62,8 +62,7 @@ export const addJobs = call({
   summary: { en: 'Add many jobs', es: 'Añadir muchos trabajos' },
   description:
     `Adds up to ${maxJobsInBatch} jobs, and declares the queue if the caller may. Each job has its own outcome, and needs the same rights ` +
-    'as if it were added alone. The jobs of one sequence or unique key keep their order, so none is added after one that the leader refuses. ' +
-    'If the queue cannot be declared, its jobs are added but must wait, and `undeclared` says why.',
+    'as if it were added alone. The jobs of one sequence or unique key keep their order, so none is added after one that the leader refuses.',
   body: jsonBody(shape.named('NewJobs', batchOf('The jobs to add.', listedJob))),
   isRepeatable: true,
   answers: [jsonAnswer(200, 'The new jobs are committed.', shape.named('AddedJobs', addedJobs), 'Lamport-Time')],

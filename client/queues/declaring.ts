@@ -8,7 +8,6 @@ import type { CallOptions } from '../types.ts';
 import type { QueueBody } from '../wire.ts';
 import type { QueueContext, QueueSettings, WorkerContext } from './context.ts';
 import { askQueue } from './requests.ts';
-import { warnIfUndeclared } from './undeclared.ts';
 
 /** For each client, and each queue with its limits, the time from which a producer declares it again. */
 const nextTimes = /* @__PURE__ */ new WeakMap<Nodes, Map<string, number>>();
@@ -64,7 +63,7 @@ export function whileDeclaring<R>(
   });
   const lacksLimits = declare(context, bounds).then(
     () => void times.set(key, now + declarationLastsMs),
-    (error) => !warnIfUndeclared(source, name, error) && !!keepFinished,
+    () => !!keepFinished,
   );
   // The program may end as soon as its call has.
   return write().then(async (result) => {

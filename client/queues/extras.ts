@@ -1,8 +1,10 @@
 /** What the full client adds to a queue's calls. They work without it too, as they do in browsers. */
 
+import { wordUndeclared } from '../../database/schema/jobWording.ts';
 import { asRecord } from '../../protocol/unknown.ts';
 import { withAddHooks } from '../middleware/adding.ts';
 import { isWorker } from '../runtime/cloudflare.ts';
+import { warnOnce } from '../streams/warning.ts';
 import type { CallOptions } from '../types.ts';
 import { type Adder, directAdder } from './adding/adder.ts';
 import { checkJob, checkTenants } from './adding/listChecks.ts';
@@ -32,7 +34,9 @@ const declare = (context: WorkerContext, options: CallOptions): Promise<unknown>
     declareAsProducer(context, options).catch(async (error) => {
       if (error.code === 'FORMAT_TOO_OLD' && context.keepFinished)
         return warnOfCleanup(context, await declareQueue(context, options));
-      throw error;
+      const warning = wordUndeclared(context.layout.name, error);
+      if (!warning) throw error;
+      return warnOnce(context.source(), context.layout.name, warning);
     }),
   );
 

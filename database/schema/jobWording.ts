@@ -102,3 +102,13 @@ export const inWordsOfJobs = (text: string): string =>
       (_, limit, bytes) =>
         `the id, or the name of the sequence or schedule, is too long by ${bytes - limit} bytes. With its queue's prefix, it can have at most ${limit} bytes`,
     );
+
+/** What a producer must know if this error has refused to declare its queue. Its jobs can still run once the name or a group is free. */
+export function wordUndeclared(
+  queue: string,
+  { code, message, hint }: { readonly code: string; readonly message: string; readonly hint?: string | undefined },
+): string | undefined {
+  if (code === 'GROUP_DIFFERS') return `no worker can run the jobs of the queue ${queue}: ${message}`;
+  // A worker may have capacity for a queue that a producer has none for.
+  return code === 'GROUP_LIMIT' ? `the jobs of the queue ${queue} must wait: ${message}. ${hint}` : undefined;
+}

@@ -13,6 +13,7 @@ import { type BatchReply, timesOfBatch } from '../../database/decide/jobs/batche
 import { queueNamed } from '../../database/reading/jobState.ts';
 import { timeText } from '../../database/schema/envelopes.ts';
 import { keyOf, streamOf } from '../../database/schema/jobNames.ts';
+import { wordUndeclared } from '../../database/schema/jobWording.ts';
 import type { Edge } from '../edge.ts';
 import type { Exchange } from '../exchange.ts';
 import { nextToken } from '../request/lamportTime.ts';
@@ -51,7 +52,7 @@ class AddManyCall {
   #ids: Record<number, string> | undefined;
   #known: number[] = [];
   #leases: readonly string[] = [];
-  #undeclared: HttpError | undefined;
+  #warning: string | undefined;
   #token: number;
   #hasAdded = false;
 
@@ -157,7 +158,10 @@ class AddManyCall {
     const head = { kind: 'putQueue', name: this.#queue, keep: null, isRestoring: null } as const;
     const result = await write(this.#edge, [{ head, messages: [] }], { timeoutMs, lamportTime });
     if (result instanceof HttpError) throw withOutcome(result, 'not_done');
-    if (result.head?.kind === 'refused') this.#undeclared = errorForChange(this.#edge, this.#queue, result.head);
+    if (result.head?.kind !== 'refused') return;
+    const refusal = wordedFor(api.addJobs, errorForChange(this.#edge, this.#queue, result.head), this.#queue);
+    const { code, error, detail, hint } = JSON.parse(refusal.toJson(false));
+    this.#warning = wordUndeclared(this.#queue, { code, message: detail ? `${error}: ${detail}` : error, hint });
   }
 
   /** Resolves with the jobs that the leader has left out. */
@@ -216,7 +220,7 @@ class AddManyCall {
     if (errors.length > 0) members += `,"errors":[${errors}]`;
     if (this.#ids) members += `,"ids":${JSON.stringify(this.#ids)}`;
     if (this.#leases.length > 0) members += `,"taken":[${this.#leases}]`;
-    if (this.#undeclared) members += `,"undeclared":${this.#undeclared.toJson(false)}`;
+    if (this.#warning) members += `,"warning":${JSON.stringify(this.#warning)}`;
     return new JsonText(`{${members}}`);
   }
 }

@@ -6,9 +6,9 @@ import { call, type Success } from '../../connection/call.ts';
 import { tooOld } from '../../connection/formatCheck.ts';
 import { keyFor, type StreamSource } from '../../streams/calls.ts';
 import type { Reservation } from '../../streams/shortcuts.ts';
+import { warnOnce } from '../../streams/warning.ts';
 import type { CallOptions } from '../../types.ts';
 import type { AddedJobs } from '../../wire.ts';
-import { warnIfUndeclared } from '../undeclared.ts';
 import type { OutgoingJob } from './outgoingJob.ts';
 
 /** If the job was left out because of its unique key, `id` is that of the job which has the key. */
@@ -16,7 +16,6 @@ export interface Added {
   readonly id: string;
   readonly isNew: boolean;
 }
-type ErrorJson = NonNullable<AddedJobs['undeclared']>;
 export type JobOutcome = Added | LogError;
 
 /** Rejects only if the whole request fails. `take` gets the lease that a job has asked for (R98). */
@@ -32,7 +31,7 @@ export function addMany(
   const read = ({ json }: Success<AddedJobs>): JobOutcome[] => {
     const answer = json() as AddedJobs;
     if (!Array.isArray(answer.known) || !Array.isArray(answer.left_out)) throw new InvalidAnswer();
-    if (answer.undeclared) warnIfUndeclared(source, queue, toLogError(answer.undeclared));
+    if (answer.warning) warnOnce(source, queue, answer.warning);
     if (take) take.lease = answer.taken?.[0];
     return readOutcomes(answer, jobs, tries.isDoubtful);
   };
@@ -52,17 +51,15 @@ function readOutcomes(answer: AddedJobs, jobs: readonly OutgoingJob[], isDoubtfu
   const outcomes: JobOutcome[] = jobs.map(({ id }) => ({ id, isNew: true }));
   for (const place of answer.known)
     outcomes[place] = { id: answer.ids?.[place] ?? (jobs[place] as OutgoingJob).id, isNew: false };
-  for (const [i, error] of errors.entries()) outcomes[leftOut[i] as number] = toLogError(error, isDoubtful);
+  for (const [i, { code, error, detail, hint, stream }] of errors.entries())
+    outcomes[leftOut[i] as number] = new LogError(
+      // To the library's users, JOB_INVALID means that a schema has refused the value.
+      code === 'JOB_INVALID' ? 'PARAMETER_INVALID' : code,
+      detail ? `${error}: ${detail}` : error,
+      { outcome: isDoubtful ? 'unknown' : 'not_done', hint, stream },
+    );
   return outcomes;
 }
-
-/** To the library's users, JOB_INVALID means that a schema has refused the value. */
-const toLogError = ({ code, error, detail, hint, stream }: ErrorJson, isDoubtful = false): LogError =>
-  new LogError(code === 'JOB_INVALID' ? 'PARAMETER_INVALID' : code, detail ? `${error}: ${detail}` : error, {
-    outcome: isDoubtful ? 'unknown' : 'not_done',
-    hint,
-    stream,
-  });
 
 /** The result of a request for one job. */
 export function addedOrThrow([outcome]: readonly JobOutcome[]): Added {

@@ -102,6 +102,8 @@ test(
     await untilTrue('the group', async () => (await log.listGroups()).length > 0);
     await log.queue('orders').add(1);
     assert.match(notices.join(), 'no worker can run the jobs of the queue orders');
+    await log.queue('orders', { keepFinished: { count: 5 } }).add(2);
+    assert.is(notices.length, 1);
   },
   { nodes: 1 },
 );

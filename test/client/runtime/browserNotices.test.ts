@@ -12,17 +12,12 @@ function aClient(reply: Reply) {
   return { log, notices };
 }
 
-for (const [code, notice] of [
-  ['GROUP_DIFFERS', 'no worker can run the jobs of the queue mail: Refused'],
-  ['GROUP_LIMIT', 'the jobs of the queue mail must wait: Refused. Delete a group.'],
-]) {
-  Notices(`a queue whose declaration gets ${code} is named once, and takes its jobs`, async () => {
-    const refusal = { code, error: 'Refused', hint: 'Delete a group.' };
-    const { log, notices } = aClient(() => says(200, { known: [], left_out: [], undeclared: refusal }));
-    for (const value of [1, 2]) assert.ok((await log.queue('mail').add(value)).isNew);
-    await log.close();
-    assert.equal(notices, [notice]);
-  });
-}
+Notices('a queue that cannot be declared is named once, and takes its jobs', async () => {
+  const warning = 'no worker can run the jobs of the queue mail';
+  const { log, notices } = aClient(() => says(200, { known: [], left_out: [], warning }));
+  for (const value of [1, 2]) assert.ok((await log.queue('mail').add(value)).isNew);
+  await log.close();
+  assert.equal(notices, [warning]);
+});
 
 Notices.run();
