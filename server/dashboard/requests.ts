@@ -14,18 +14,19 @@ const responseHeaders = /^(?:lamport-time|last-id|log-format|log-id|retry-after|
 /** The pages wait for at most a minute. Without a bound, a live tail would outlast the login. */
 const timeoutMs = 65_000;
 
-const protection = new Map([
-  ['Content-Security-Policy', "sandbox; default-src 'none'; frame-ancestors 'none'"],
-  ['Cross-Origin-Resource-Policy', 'same-origin'],
-  ['X-Content-Type-Options', 'nosniff'],
-  ['Cache-Control', 'no-store'],
-]);
+const protection = {
+  'Content-Security-Policy': "sandbox; default-src 'none'; frame-ancestors 'none'",
+  'Cross-Origin-Resource-Policy': 'same-origin',
+  'X-Content-Type-Options': 'nosniff',
+  'Cache-Control': 'no-store',
+};
 
 export async function serveRequest(mount: Mount, request: IncomingMessage, response: ServerResponse, body: unknown) {
   // A page polls so often that its connections are seldom idle, and `server.close()` ends only those that are.
   if (serverOf(request)?.listening === false) response.shouldKeepAlive = false;
   try {
-    response.setHeaders(protection).removeHeader('Access-Control-Allow-Origin');
+    for (const [name, value] of Object.entries(protection)) response.setHeader(name, value);
+    response.removeHeader('Access-Control-Allow-Origin');
     await route(mount, request, response, body);
   } catch (error) {
     if (response.headersSent) return void response.destroy();

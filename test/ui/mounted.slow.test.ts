@@ -9,11 +9,13 @@ import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { connect } from '../../client/node.ts';
 import { type DashboardHandler, dashboard } from '../../server/dashboard/index.ts';
 import { openLog } from '../../server/index.ts';
 import { accessibilityViolations, hasBrowser, inBrowser, visitOf } from '../support/browser.ts';
 import { aCertificate } from '../support/certificate.ts';
 import { basePath, listen } from '../support/mountedApp.ts';
+import { withTestCluster } from '../support/testCluster.ts';
 import { withQueues } from './queuesWorld.ts';
 
 const Mounted = suite('mounted dashboard in a browser');
@@ -93,6 +95,23 @@ test('works behind a proxy for its own origin alone, has a read-only mode, and e
       await page.getByText('Log in').waitFor();
     }),
   ));
+
+const chaos = { active: () => [], order: async () => undefined, onChange: () => () => {}, supervised: false };
+const nodeUrls = new Map([1, 2, 3].map((id) => [id, `http://node${id}.invalid`]));
+
+test('offers no faults and no links to nodes, and prints commands that go to the nodes', () =>
+  withTestCluster({ http: { chaos, kill: () => {}, nodeUrls } }, async ({ urls }) => {
+    await using log = connect(urls);
+    const board = dashboard(log, { basePath });
+    await using app = await listen(createServer(board).on('upgrade', board));
+    await inBrowser(async (browser) => {
+      const { page } = await visitOf(browser, `${app.origin}${basePath}#network`);
+      await page.locator('.network').getByRole('rowheader', { name: '2' }).first().waitFor();
+      assert.is(await page.locator('.chaos, a[href^="http"]').count(), 0);
+      await page.getByRole('link', { name: 'Consumers' }).click();
+      await page.getByText(`--urls ${urls.join(',')}`).waitFor();
+    });
+  }));
 
 test('says that upgrades are missing, and follows a shared folder to its next owner', async () => {
   await using dir = await mkdtempDisposable(join(tmpdir(), 'mounted-'));
