@@ -6,6 +6,7 @@ import { may, mount, session, showSignIn } from '../access.ts';
 import { basePath } from '../basePath.ts';
 import { isLive, state } from '../live.ts';
 import { linkTo } from '../messages/address.ts';
+import { styled } from '../pagesStyle.ts';
 import { format, words as sharedWords, wordsOf } from '../preferences.ts';
 import { append, curlOf, type Sent, sendOptions, type Unsent, unsent } from './send.ts';
 import { sendWords } from './sendWords.ts';
@@ -71,6 +72,7 @@ async function send(target: Target): Promise<void> {
     .then(({ id, lamport }): Sent => ({ kind: 'committed', id, lamport }), unsent);
   outcome.value = result;
   if (result.kind !== 'committed') return;
+  styled().catch(() => {}); // The first view lacks the style of the history, which is readable without it too.
   history.value = [{ text: message, sent: result }, ...history.value].slice(0, historyMost);
   form.draft = { text: '', key: newKey() };
   if (text.value === message) text.value = ''; // Unless the user is already typing the next one.
