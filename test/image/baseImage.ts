@@ -6,7 +6,7 @@ import { execFileSync } from 'node:child_process';
 import { chmodSync, cpSync, existsSync, mkdirSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
-const commands = ['sh', 'env', 'cp', 'rm', 'mkdir', 'chown', 'touch', 'find'];
+const commands = ['sh', 'env', 'cp', 'rm', 'mkdir', 'chown', 'tar', 'touch', 'find'];
 
 const found = (command: string): string =>
   realpathSync(execFileSync('sh', ['-c', `command -v ${command}`], { encoding: 'utf8' }).trim());

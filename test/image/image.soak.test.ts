@@ -373,8 +373,8 @@ run(
     await succeed(own.outside(['podman', 'build', npmrc, '--tag=shop', folder]));
 
     const compose = (...args: string[]) => succeed(own.inside(['podman-compose', ...args], folder));
-    const [copy = ''] = /(?<=^docker )compose run .*/m.exec(readFileSync(join(root, guide), 'utf8')) ?? [];
-    await succeed(own.inside(['sh', '-ec', `podman-${copy}`], folder));
+    const [copy = ''] = /^tar .*/m.exec(readFileSync(join(root, guide), 'utf8')) ?? [];
+    await succeed(own.inside(['sh', '-ec', copy.replace('docker compose', 'podman-compose')], folder));
     const greet = (name: string): Promise<string> =>
       until(
         'the web server',
