@@ -2,7 +2,7 @@
 
 import { Bucket } from '../../actors/archive/bucket.ts';
 import { ArchiveError, type Task, Tasks } from '../../actors/archive/tasks.ts';
-import type { ObjectStore, StoreCallback } from '../../actors/ports.ts';
+import type { StoreCallback } from '../../actors/ports.ts';
 import { firstWriteOf, PointRefused } from '../../actors/restore/points.ts';
 import { type Outline, outlineOf, type Source, timelinesIn } from '../../actors/restore/timelines.ts';
 import { clusterOfTimeline } from '../../protocol/archive/state.ts';
@@ -11,6 +11,7 @@ import { messageOf } from '../../server/messageOf.ts';
 import {
   type ArchiveLocation,
   archiveUrlForms,
+  type OpenStore,
   openStore,
   parseArchiveUrl,
   splitLocation,
@@ -46,21 +47,28 @@ export interface OpenArchive {
 const retryDelaysMs = [100, 500, 2000, 5000, 10_000, 15_000, 30_000];
 
 /** A long download must survive a failed call. Until one has succeeded, though, the likely cause is a wrong setting. */
-export function withRetries(store: ObjectStore, notice: (message: string) => void): ObjectStore {
+export function withRetries(store: OpenStore, notice: (message: string) => void): OpenStore {
   let hasWorked = false;
+  let isClosed = false;
+  const timers = new Set<NodeJS.Timeout>();
   const retry = <T>(call: (done: StoreCallback<T>) => void, done: StoreCallback<T>, attempts = 0): void =>
     call((outcome) => {
+      if (isClosed) return; // Closing fails the downloads that ran ahead, for which nobody waits.
       hasWorked ||= outcome.ok;
       const delayMs = hasWorked || attempts < 2 ? retryDelaysMs[attempts] : undefined;
       if (outcome.ok || outcome.error.kind !== 'failed' || delayMs === undefined) return done(outcome);
       if (attempts === 2) notice(outcome.error.message);
-      const timer = setTimeout(() => retry(call, done, attempts + 1), delayMs);
-      timer.unref(); // A download that ran ahead must not delay the exit.
+      timers.add(setTimeout(() => retry(call, done, attempts + 1), delayMs));
     });
   return {
     ...store,
     get: (name, offset, length, done) => retry((answer) => store.get(name, offset, length, answer), done),
     list: (prefix, after, done) => retry((answer) => store.list(prefix, after, answer), done),
+    close() {
+      isClosed = true;
+      for (const timer of timers) clearTimeout(timer);
+      store.close();
+    },
   };
 }
 
@@ -109,9 +117,9 @@ export async function withArchive(
   const split = splitLocation(location);
   const named = split && clusterOfTimeline(split.name) !== null ? split : null;
   const root = named?.parent ?? location;
-  let store: ReturnType<typeof openStore>;
+  let store: OpenStore;
   try {
-    store = openStore(root, io.env);
+    store = withRetries(openStore(root, io.env), (message) => tell(`Trying again: ${message}`));
   } catch (error) {
     tell(`${failed}: ${messageOf(error)}`);
     return exitCodes.failed;
@@ -121,10 +129,9 @@ export async function withArchive(
     new Promise((resolve, reject) =>
       tasks.run(task, (outcome) => (outcome instanceof ArchiveError ? reject(outcome) : resolve(outcome))),
     );
-  const keepAlive = setInterval(() => {}, 60_000); // The timers of retries do not keep the process alive.
   process.once('SIGINT', interrupt);
   try {
-    const source = { tasks, bucket: new Bucket(withRetries(store, (message) => tell(`Trying again: ${message}`))) };
+    const source = { tasks, bucket: new Bucket(store) };
     const timeline = await run(chooseTimeline(source, root.url, named?.name ?? null));
     const report = await work({ source, timeline, progress, run });
     progress.clear();
@@ -136,7 +143,6 @@ export async function withArchive(
     return exitCodes.failed;
   } finally {
     process.off('SIGINT', interrupt);
-    clearInterval(keepAlive);
     tasks.stop();
     store.close();
   }

@@ -7,6 +7,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ObjectStore, StoreOutcome } from '../../../actors/ports.ts';
 import { withRetries } from '../../../command/archive/archiveSource.ts';
+import type { OpenStore } from '../../../storage/archive/open.ts';
 import { lockFolder } from '../../../storage/lock/folderLock.ts';
 import { anArchive, type Objects, Site } from '../../actors/restore/world.ts';
 import { append } from '../../support/streamWorld.ts';
@@ -168,9 +169,24 @@ Command('repeat a download that failed, but not one of a missing object', async 
   const get: ObjectStore['get'] = (_name, _offset, _length, done) =>
     void setImmediate(done, { ok: false, error: { kind: kinds[calls++] ?? 'failed', message: `call ${calls}` } });
   const outcomes: StoreOutcome<Buffer>[] = [];
-  withRetries({ get } as ObjectStore, () => {}).get('name', 0, 1, (outcome) => outcomes.push(outcome));
+  withRetries({ get } as OpenStore, () => {}).get('name', 0, 1, (outcome) => outcomes.push(outcome));
   await untilTrue('an answer', () => outcomes.length > 0);
   assert.equal(outcomes, [{ ok: false, error: { kind: 'missing', message: 'call 3' } }]);
+});
+
+Command('neither repeat nor report a download that is under way when the store is closed', () => {
+  const timers = (): number => process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout').length;
+  const failures: (() => void)[] = [];
+  const get: ObjectStore['get'] = (_name, _offset, _length, done) =>
+    void failures.push(() => done({ ok: false, error: { kind: 'failed', message: 'the store is closed' } }));
+  const store = withRetries({ get, close: () => {} } as OpenStore, assert.unreachable);
+  const before = timers();
+  for (const name of ['pausing', 'running']) store.get(name, 0, 1, () => assert.unreachable(name));
+  failures[0]?.();
+  assert.is(timers(), before + 1);
+  store.close();
+  failures[1]?.();
+  assert.is(timers(), before);
 });
 
 Command.run();
