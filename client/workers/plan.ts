@@ -54,6 +54,8 @@ export interface GroupWork {
   readonly takers?: Set<Taker>;
   /** The result is checked, because it may come straight from the application. A valid one is `Handled`, a boolean or nothing. */
   handle(delivery: Delivery<unknown>, lease: LeaseControl): unknown;
+  /** Finds out why the worker has lost this job's lease. Only a queue has this. */
+  findCauseOfLoss?(job: LeasedJob): Promise<string>;
 }
 
 /** A handler that gathers its jobs into batches. */
@@ -193,7 +195,7 @@ export interface BlamedStep {
 /** Receives the end of a try, once the nodes have stored that. A try that is released, or holds its group, has no end. */
 export interface Observer {
   readonly done?: (() => unknown) | undefined;
-  /** If this is given, the failure is not printed. */
+  /** If this is given, the worker does not report the failure itself. */
   readonly failed?: ((error: unknown, isLast: boolean, step?: string) => unknown) | undefined;
 }
 

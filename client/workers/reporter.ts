@@ -58,9 +58,9 @@ export class Reporter {
     return (errorCode(error) !== 'GROUP_DIFFERS' && this.#plan.reword?.(error)) || error;
   }
 
-  /** Building an error takes long, so none is built unless the application listens. */
-  noticeFailure(group: string, text: string, cause: unknown): void {
-    if (this.#source.nodes.options.notice) this.notice(group, new Error(text, { cause }));
+  /** Whether the application listens to `notice`. If not, a notice is not worth building an error or making a call. */
+  get hasListener(): boolean {
+    return Boolean(this.#source.nodes.options.notice);
   }
 
   /** `stream` is the one that the text is about. Texts that differ only in their numbers are of one kind. */

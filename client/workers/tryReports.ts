@@ -1,7 +1,9 @@
 /** Notifies the application of how a try has gone: in reports (reporter.ts), and through the callbacks of its observer. */
 import { streamOf } from '../../database/schema/jobNames.ts';
+import { LogError } from '../common/errors.ts';
 import { RetryLater } from '../common/handlerErrors.ts';
-import type { Held } from './context.ts';
+import type { Held, LeaseContext } from './context.ts';
+import type { LeasedJob } from './plan.ts';
 import { reasonOf } from './reasons.ts';
 import type { Failure } from './settlement.ts';
 
@@ -33,30 +35,41 @@ export function reportRunOut(held: Held): void {
   held.context.reporter.print(`${text}. ${advice}`, subjectOf(held));
 }
 
+/** The nodes' refusal does not say why a job's lease is lost, so this finds that out. */
+export async function reportLoss({ reporter, work }: LeaseContext, job: LeasedJob, error: LogError): Promise<void> {
+  if (!reporter.hasListener) return;
+  const cause = await work.findCauseOfLoss?.(job).catch(() => undefined);
+  const stream = streamOf(work.group, job.id);
+  const text = `this worker no longer has the job ${stream}${cause ? `, because ${cause}` : ''}`;
+  reporter.notice(work.group, new LogError(error.code, text, { ...error, stream, hint: undefined }));
+}
+
 /** Reports the lease's failure, if it has one that has not been reported. */
 export function reportFailure(held: Held): void {
   const { failure, isResting } = held.settlement;
   if (!failure || failure.isReported || isResting) return;
   failure.isReported = true;
   const what = failure.hasRun ? 'was handled, but its results cannot be written. It has failed' : 'has failed';
-  report(held, failure.cause, failure.fields.error, `${what} on try ${tryOf(held)}`, isLastTry(held, failure));
+  // The observer gets every failure but a hold.
+  if (!held.settlement.observer?.failed || failure.fields.hold)
+    report(held, failure.cause, failure.fields.error, `${what} on try ${tryOf(held)}`, isLastTry(held, failure));
 }
 
 /** The job's own try goes on, because its other steps do. */
 export function reportTryOfStep(held: Held, step: string, number: number, cause: unknown): void {
   const where = `in its step ${JSON.stringify(step)}`;
-  report(held, cause, `${where}: ${reasonOf(cause)}`, `has failed ${where} on try ${number}`, false);
   const failed = held.settlement.observer?.failed;
   if (failed) runCallback(held, 'onFailed', () => failed(cause, false, step));
+  else report(held, cause, `${where}: ${reasonOf(cause)}`, `has failed ${where} on try ${number}`, false);
 }
 
 function report(held: Held, cause: unknown, reason: string, what: string, isLast: boolean): void {
   const stream = subjectOf(held);
   const { reporter, work } = held.context;
   const subject = held.lease.messages[0]?.job ? `the job ${stream}` : `a message of ${stream}`;
-  reporter.noticeFailure(work.group, `${subject} failed: ${reason}`, cause);
+  if (reporter.hasListener) reporter.notice(work.group, new Error(`${subject} failed: ${reason}`, { cause }));
   const isOnPurpose = cause instanceof RetryLater && cause.cause === undefined && !isLast;
-  if (isOnPurpose || held.settlement.observer?.failed) return;
+  if (isOnPurpose) return;
   reporter.printFailure(`${what}, and ${isLast ? 'is dead' : 'will be tried again'}`, stream, cause);
 }
 

@@ -8,6 +8,7 @@ import type { Completion, LeaseControl, LeasedJob, Restart } from '../../workers
 import { OwnJobs } from '../adding/ownJobs.ts';
 import type { QueueContext } from '../context.ts';
 import { asJobError } from '../failures.ts';
+import { JobHandle } from '../job.ts';
 import { checkWithHints } from '../optionHints.ts';
 import { outcomeOf } from '../outcomes.ts';
 import type { Work, WorkAll } from '../queue.ts';
@@ -83,6 +84,11 @@ function startWorker([context, handle, options]: Parameters<Work>, batching?: Ba
           await readiness.wait(workerSet);
         },
         handle: (message, lease) => runJob(context, runner, message, lease),
+        async findCauseOfLoss({ id, record = id }) {
+          const { state } = await new JobHandle(context, record).status();
+          if (state === 'unknown') return 'it was deleted';
+          return state === 'cancelled' ? 'it was cancelled' : 'its lease ran out';
+        },
       },
       ...(onDead ? [deathsWork(context, onDead, settings)] : []),
       ...(onCancelled ? [{ ...cancellationsWork(context, onCancelled, settings), onPut }] : []),

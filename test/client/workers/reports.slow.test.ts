@@ -1,8 +1,9 @@
-/** What workers tell the author of a program that has no `notice`. */
+/** What workers tell the author of a program, on stderr or through `notice`. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createMachine, fromPromise } from 'xstate';
-import { RetryLater } from '../../../client/node.ts';
+import { connect, RetryLater } from '../../../client/node.ts';
+import { stepQueue } from '../../../client/steps/index.ts';
 import { workflows } from '../../../client/xstate.ts';
 import { freePort } from '../../../tools/harness/ports.ts';
 import { untilTrue } from '../../support/waiting.ts';
@@ -161,6 +162,49 @@ test('a cancellation is not a problem', async ({ log, printed }) => {
   gate.open();
   await worker.stop();
   assert.equal(printed, []);
+});
+
+test('notice is told which job the worker has lost, and why', async ({ url }) => {
+  const notices: string[] = [];
+  await using log = connect(url, { notice: (text) => notices.push(text) });
+  const children = log.queue('children');
+  const gate = aGate();
+  let running = 0;
+  children.work(() => [running++, gate.opened][1]);
+  const parents = stepQueue(log, 'parents');
+  parents.work(({ call }) => call('child', children, 1, { id: 'a' }));
+  const parent = await parents.add(1);
+  await children.add(1, { id: 'b' });
+  await untilTrue('both jobs run', () => running === 2);
+  await parent.cancel();
+  await failureOf(children.job('a').result());
+  await log.stream('jobs/children/b').delete();
+  gate.open();
+  await untilTrue('both are noticed', () => notices.length === 2);
+  assert.equal(notices.sort(), [
+    'queue children: this worker no longer has the job jobs/children/a, because it was cancelled',
+    'queue children: this worker no longer has the job jobs/children/b, because it was deleted',
+  ]);
+});
+
+test('notice gets only the failures that onFailed does not', async ({ url }) => {
+  const notices: string[] = [];
+  const failures: string[] = [];
+  await using log = connect(url, { notice: (text) => notices.push(text) });
+  const queue = stepQueue(log, 'q');
+  let tries = 0;
+  queue.work(
+    async ({ step }) => {
+      if (++tries === 1) throw new RetryLater({ afterMs: 1, hold: 'group' });
+      if (tries === 2) throw new Error('in the handler');
+      await step('a', () => tries === 3 && Promise.reject(new Error('in the step')));
+    },
+    { backoffMs: 0, onFailed: (_, { message }) => failures.push(message) },
+  );
+  await (await queue.add(1, { id: 'a' })).result();
+  assert.equal(failures, ['in the handler', 'in the step']);
+  assert.is(notices.length, 1, notices.join());
+  assert.not.match(notices.join(), 'in the');
 });
 
 test("a task's error is printed with its stack, unless its machine handles it", async ({ log, prints, printed }) => {

@@ -36,8 +36,10 @@ export class Callbacks {
     const { runs } = this.#world;
     return {
       onDone: (_job, result) => this.#called(runs.all[result.run], 'onDone'),
-      onFailed: (job, _error, { isLast }) =>
-        this.#called(runs.given(job), isLast ? 'onFailed with isLast' : 'onFailed'),
+      onFailed: (job, error, { isLast }) => {
+        process.notice(error.message); // It may be a broken invariant.
+        return this.#called(runs.given(job), isLast ? 'onFailed with isLast' : 'onFailed');
+      },
       onDead: (job) => this.#toldOfDeath(process, job),
     };
   }
