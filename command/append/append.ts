@@ -6,6 +6,7 @@ import { defaultPriority, worstPriority } from '../../database/schema/rows.ts';
 import { quoted } from '../localCluster/shell.ts';
 import { called } from '../shared/called.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
+import { counted } from '../shared/counted.ts';
 import { ExitError, exitCodes } from '../shared/exitError.ts';
 import { isPipe, linesOf, nameOf, type Reading } from '../shared/inputs.ts';
 import { firstIn } from '../shared/missing.ts';
@@ -112,7 +113,7 @@ async function* textsOf({ files, readerOf, from = 1 }: Input, reading: Reading):
   if (left > 0)
     throw new ExitError(
       'failed',
-      `--from ${from} is past the end of the input, which has ${from - 1 - left} messages.`,
+      `--from ${from} is past the end of the input, which has ${counted(from - 1 - left, 'message')}.`,
     );
 }
 

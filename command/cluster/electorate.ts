@@ -9,6 +9,7 @@ import type { ClusterView, MemberView } from '../../diagnosis/cluster/clusterVie
 import { isNodeId } from '../../protocol/epoch.ts';
 import type { VoterChoice } from '../../protocol/membership/changes.ts';
 import { maxVoters } from '../../protocol/membership/configuration.ts';
+import { counted } from '../shared/counted.ts';
 
 /** Parses a list such as `8001,8002 8004`. Returns an error message if it is invalid. */
 export function idsIn(words: readonly string[], name: string): readonly number[] | string {
@@ -62,7 +63,7 @@ export function planOf(ids: readonly number[], newDisks: readonly number[], view
   const lines = [
     ...newcomers.map(({ id, missing }) => {
       const change = newDisks.includes(id) ? 'will become a voter in place of its lost disk' : 'will become a voter';
-      return `Node ${id} ${change}${missing ? ` after it has caught up (${missing} entries behind)` : ''}.`;
+      return `Node ${id} ${change}${missing ? ` after it has caught up (${counted(missing, 'entry', 'entries')} behind)` : ''}.`;
     }),
     ...leaving.map(
       ({ id, is_up }) => `Node ${id} will no longer vote${is_up ? '; it keeps replicating until you stop it' : ''}.`,

@@ -16,6 +16,7 @@ import {
   type Seen,
   unchanged,
 } from '../shared/clusterCalls.ts';
+import { counted } from '../shared/counted.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { confirm } from '../shared/question.ts';
 import { faultOfVoters, idsIn, type Plan, planOf } from './electorate.ts';
@@ -104,7 +105,7 @@ async function waitForCatchUp(
     first ??= missing;
     const perMs = (first - missing) / (performance.now() - beganAt);
     const left = perMs > 0 ? `, ${Math.ceil(missing / perMs / 1000)} s left` : '';
-    progress.tell(() => `catching up: ${missing} entries behind${left}`);
+    progress.tell(() => `catching up: ${counted(missing, 'entry', 'entries')} behind${left}`);
     await pause(pollMs, undefined, { signal });
   }
 }

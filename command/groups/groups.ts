@@ -80,7 +80,12 @@ async function listLetters(name: string, context: CommandContext): Promise<void>
   const rows: string[][] = [];
   for await (const { line, letter, stream = '', error, lost } of new StreamCalls(context).deadLetters(name)) {
     if (context.isJson) await context.out.say(`${line}\n`);
-    else rows.push([letter, cellOf(stream), lost ? `${cellOf(lost)} messages were trimmed` : cellOf(error ?? '')]);
+    else
+      rows.push([
+        letter,
+        cellOf(stream),
+        lost ? `${cellOf(lost)} ${lost === 1 ? 'message was' : 'messages were'} trimmed` : cellOf(error ?? ''),
+      ]);
   }
   if (rows.length > 0) await context.out.say(aligned([['letter', 'stream', 'error'], ...rows]));
   else if (!context.isJson) context.warn(`The group ${name} has no dead letters.\n`);
@@ -99,7 +104,7 @@ export function wordsOfSettings(settings: Omit<GroupSettingsJson, 'managed'>): s
   const end =
     tries === 0
       ? 'A message is tried until it succeeds.'
-      : `After ${tries} failures, a message goes to ${deadLettersOf(group)}.`;
+      : `After ${counted(tries, 'failure')}, a message goes to ${deadLettersOf(group)}.`;
   const times = `A lease lasts ${lease_ms} ms, and the first back-off ${backoff_ms} ms.`;
   return [`${times} ${end}`, ...wordsOfLimits(settings)].join('\n');
 }

@@ -1,5 +1,7 @@
 /** Formats retention limits. */
+
 import type { ArchiveView, ClusterView } from '../../diagnosis/cluster/clusterView.ts';
+import { counted } from './counted.ts';
 
 export type Limits = ClusterView['keep'];
 
@@ -8,8 +10,8 @@ export const bytesInGb = 1e9;
 
 /** The API also accepts limits that are not whole days or GB. */
 export function ageIn({ seconds }: Pick<Limits, 'seconds'>): string {
-  if (seconds % secondsInDay !== 0) return `${seconds} seconds`;
-  return seconds === secondsInDay ? '1 day' : `${seconds / secondsInDay} days`;
+  if (seconds % secondsInDay !== 0) return counted(seconds, 'second');
+  return counted(seconds / secondsInDay, 'day');
 }
 export const sizeIn = ({ bytes }: Limits): string =>
   `${Number((bytes / bytesInGb).toFixed(bytes < bytesInGb / 10 ? 6 : 3))} GB`;

@@ -97,7 +97,7 @@ export const english: Reasons = {
   upgrade: (format) => `All voters support log format ${format}. If you won't need to downgrade`,
   replace: (lost) => `If the data folder of ${lost} is gone for good`,
   keepLess: (nodes, days, gb) =>
-    `The log will fill the disk of ${nodes} before old messages are removed. To keep at most ${gb} GB, ${days > 0 ? `for up to ${days} days` : 'with no age limit'}`,
+    `The log will fill the disk of ${nodes} before old messages are removed. To keep at most ${gb} GB, ${days > 0 ? `for up to ${days} ${days === 1 ? 'day' : 'days'}` : 'with no age limit'}`,
 };
 export function reasonFor(step: Step, reasons: Reasons = english): string {
   switch (step.kind) {

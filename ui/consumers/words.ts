@@ -16,7 +16,7 @@ export const consumerWords = dictionary(
     dead: 'Dead letters',
     tableOf: (title: string) => `${title}: table`,
     settings: (lease: string, backoff: string, tries: number) =>
-      `A lease lasts ${lease}, and the first back-off ${backoff}. A message ${tries ? `becomes a dead letter after ${tries} failures` : 'is tried until it succeeds'}.`,
+      `A lease lasts ${lease}, and the first back-off ${backoff}. A message ${tries ? `becomes a dead letter after ${tries} ${tries === 1 ? 'failure' : 'failures'}` : 'is tried until it succeeds'}.`,
     noLetters: 'There are no dead letters.',
     waitsForArchive: 'Waiting for the archive, which was unavailable',
     open: 'Details',
@@ -113,7 +113,7 @@ export const consumerWords = dictionary(
     dead: 'Mensajes fallidos',
     tableOf: (title: string) => `${title}: tabla`,
     settings: (lease: string, backoff: string, tries: number) =>
-      `Una concesión dura ${lease}, y la primera espera ${backoff}. Un mensaje ${tries ? `se aparta como fallido tras ${tries} fallos` : 'se reintenta hasta que se procesa'}.`,
+      `Una concesión dura ${lease}, y la primera espera ${backoff}. Un mensaje ${tries ? `se aparta como fallido tras ${tries} ${tries === 1 ? 'fallo' : 'fallos'}` : 'se reintenta hasta que se procesa'}.`,
     noLetters: 'No hay mensajes fallidos.',
     waitsForArchive: 'Espera al archivo, que no estaba disponible',
     open: 'Detalles',

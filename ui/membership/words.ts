@@ -104,7 +104,7 @@ export const clusterWords = dictionary(
         `Todos los votantes admiten el formato de registro ${format}. Si no vas a volver a una versión anterior`,
       replace: (lost: string) => `Si la carpeta de datos de ${lost} se ha perdido definitivamente`,
       keepLess: (nodes: string, days: number, gb: number) =>
-        `El registro llenará el disco de ${nodes} antes de que se eliminen mensajes antiguos. Para conservar como máximo ${gb} GB, ${days > 0 ? `durante un máximo de ${days} días` : 'sin límite de antigüedad'}`,
+        `El registro llenará el disco de ${nodes} antes de que se eliminen mensajes antiguos. Para conservar como máximo ${gb} GB, ${days > 0 ? `durante un máximo de ${days} ${days === 1 ? 'día' : 'días'}` : 'sin límite de antigüedad'}`,
     },
     cutOff: (node: number, self: number, others: string) =>
       `El nodo ${self} no tiene conexión con ${node}, pero ${others} sí, así que el nodo funciona. Revisa el enlace entre ${self} y ${node}.`,

@@ -29,7 +29,7 @@ const en = {
   hasGaps:
     'Some events are missing. While nobody watches, a node keeps only its newest events, its last message and its last election, and it loses them when it stops.',
   sampleSome: (n: string) => `Sample: 1 of ${n} message frames; all elections and faults are included.`,
-  dropped: (count: string) => `The nodes dropped ${count} events.`,
+  dropped: (count: string) => `The nodes dropped ${count} ${count === '1' ? 'event' : 'events'}.`,
   kept: (count: string) => `The newest ${count} are kept.`,
   notFound: (link: string) => `Event ${link} is not in the trace on this page.`,
   empty: 'Nothing recorded yet. Send a message, or wait for an election.',
@@ -37,7 +37,7 @@ const en = {
   keysText:
     '↑ ↓ previous and next event · ← → nearest event on the next node · PageUp PageDown pages · Home End · [ ] violations · e E elections · p pause · Escape deselects',
   canvas: (position: string, violations: string) =>
-    `Space-time diagram, ${position}, ${violations} violations. The table below lists the same events.`,
+    `Space-time diagram, ${position}, violations: ${violations}. The table below lists the same events.`,
   region: 'Diagram; use the arrow keys to select an event',
   table: 'The same events as a table',
   time: 'Time',
@@ -129,7 +129,7 @@ export const traceWords = dictionary(en, {
   hasGaps:
     'Faltan algunos eventos. Mientras nadie mira, un nodo solo guarda sus eventos más recientes, su último mensaje y su última elección, y los pierde al detenerse.',
   sampleSome: (n: string) => `Muestra: 1 de ${n} tramas de mensajes; se incluyen todas las elecciones y los fallos.`,
-  dropped: (count: string) => `Los nodos omitieron ${count} eventos.`,
+  dropped: (count: string) => `Los nodos omitieron ${count} ${count === '1' ? 'evento' : 'eventos'}.`,
   kept: (count: string) => `Se guardan los ${count} más recientes.`,
   notFound: (link: string) => `El evento ${link} no está en la traza de esta página.`,
   empty: 'Aún no hay eventos. Envía un mensaje o espera a una elección.',
@@ -137,7 +137,7 @@ export const traceWords = dictionary(en, {
   keysText:
     '↑ ↓ evento anterior y siguiente · ← → el más cercano del nodo vecino · RePág AvPág páginas · Inicio Fin · [ ] violaciones · e E elecciones · p pausa · Escape quita la selección',
   canvas: (position: string, violations: string) =>
-    `Diagrama espacio-tiempo, ${position}, ${violations} violaciones. La tabla de abajo contiene los mismos eventos.`,
+    `Diagrama espacio-tiempo, ${position}, violaciones: ${violations}. La tabla de abajo contiene los mismos eventos.`,
   region: 'Diagrama; usa las flechas para seleccionar un evento',
   table: 'Los mismos eventos en una tabla',
   time: 'Hora',
