@@ -67,6 +67,9 @@ const children = field.object(
       ),
     ),
     fail_fast: option('Cancels the other children as soon as one dies or is cancelled.'),
+    settled: option(
+      'Says that the handler gets the failures of children as a result, so that the dashboard shows the call as done.',
+    ),
   },
 );
 

@@ -60,7 +60,7 @@ export function writeOfCall(
 /** Returns the writes that are left to do. A crash may have come between two of them, so `stored` can have some of the children. */
 export function writesOfCallAll(name: string, children: Children, batch: Batch, stored: Step | undefined): StepWrite[] {
   const { values } = batch;
-  const { optionsOf, failFast } = parseOptions(batch);
+  const { optionsOf, failFast, settled } = parseOptions(batch);
   if (stored?.isFinal && !stored.call) return [];
   if (values.length >= stepLimits.messages)
     throw new TypeError(
@@ -81,16 +81,13 @@ export function writesOfCallAll(name: string, children: Children, batch: Batch, 
     );
 
   const parts = values.length === 0 && !stored ? [[]] : partsOf(jobs);
+  const mode = { fail_fast: failFast || undefined, settled: settled || undefined };
   let next = added;
   return parts.map((appends) => {
     const from = next;
     next += appends.length;
     const jobs = appends.map(({ id }) => id);
-    return {
-      name,
-      entry: { call: name, queue, jobs, from, of: size, digest, fail_fast: failFast || undefined },
-      appends,
-    };
+    return { name, entry: { call: name, queue, jobs, from, of: size, digest, ...mode }, appends };
   });
 }
 
@@ -98,8 +95,8 @@ function parseOptions({ options, mode }: Batch): CallAllMode & { readonly option
   if (typeof options !== 'function') {
     if (mode !== undefined) throw new TypeError('callAll takes a fifth argument only after a function');
     checkWithHints('callAll', options, [...commonOptions, ...modeOptions]);
-    const { settled: _, failFast, ...common } = options;
-    return { optionsOf: () => common, failFast };
+    const { settled, failFast, ...common } = options;
+    return { optionsOf: () => common, failFast, settled };
   }
   checkWithHints('callAll', mode ?? {}, modeOptions);
   const optionsOf: OptionsOfEach = (value, index) => {
@@ -107,7 +104,7 @@ function parseOptions({ options, mode }: Batch): CallAllMode & { readonly option
     checkWithHints('a job', own, ['id', ...commonOptions]);
     return own;
   };
-  return { optionsOf, failFast: mode?.failFast };
+  return { ...mode, optionsOf };
 }
 
 function nameOf(queue: Children['queue']): string {

@@ -81,6 +81,8 @@ export interface CallEntry {
   readonly digest?: string | undefined;
   /** The leader cancels the other children at the first failure, so the call fails with that one. */
   readonly fail_fast?: true | undefined;
+  /** The handler gets the failures of children as a result. This only changes how the dashboard draws the step. */
+  readonly settled?: true | undefined;
 }
 
 /** Any message with the member `event` is an event, so a sender cannot pass one off as a step. A repeated `id` is ignored. */
@@ -164,6 +166,7 @@ export interface Call {
   readonly queue: string;
   readonly digest: string | undefined;
   readonly failsFast: boolean;
+  readonly isSettled: boolean;
   /** The number of all children, including those that have yet to be added. */
   readonly size: number;
   readonly children: Child[];
@@ -299,7 +302,7 @@ export class StepFold {
     this.#end(wait, { result: { event: entry.event, data: entry.data } });
   }
 
-  #applyCall({ call: name, queue, jobs, from = 0, of, digest, fail_fast }: CallEntry): void {
+  #applyCall({ call: name, queue, jobs, from = 0, of, digest, fail_fast, settled }: CallEntry): void {
     if (typeof queue !== 'string' || !Array.isArray(jobs)) return;
     const size = numberIn(of) ?? 1;
     const step =
@@ -309,7 +312,15 @@ export class StepFold {
         kind: of === undefined ? 'call' : 'callAll',
         state: 'waiting',
         beganAt: this.#time,
-        call: { queue, digest, failsFast: fail_fast === true, size, children: [], missing: size },
+        call: {
+          queue,
+          digest,
+          failsFast: fail_fast === true,
+          isSettled: settled === true,
+          size,
+          children: [],
+          missing: size,
+        },
       });
     const { call } = step;
     if (step.state !== 'waiting' || call?.children.length !== from) return;

@@ -1112,6 +1112,8 @@ class StepJob(Job):
         # The library computes the same digest, so this must never change.
         digest = hashlib.sha256(_encode_like_javascript([job["value"] for job in jobs])).hexdigest()[:16]
         call = {"queue": _name_of(queue), "of": len(jobs), "digest": digest, "fail_fast": fail_fast}
+        if settled:
+            call["settled"] = True
         add = functools.partial(self._try.call_all, name, call, jobs)
         try:
             return self._try.take("callAll", name, begin=add, resume=add)

@@ -85,7 +85,8 @@ function appendsForAll(owner: Owner, stream: string, name: string, all: NonNulla
   });
   const isWhole = all.jobs.length === of;
   const digest = all.digest ?? (isWhole ? digestValues(all.jobs.map((json) => JSON.parse(json).value)) : undefined);
-  const entry: CallEntry = { call: name, queue, jobs: ids, from, of, digest, fail_fast: all.fail_fast || undefined };
+  const mode = { fail_fast: all.fail_fast || undefined, settled: all.settled || undefined };
+  const entry: CallEntry = { call: name, queue, jobs: ids, from, of, digest, ...mode };
   return withEntry(stream, JSON.stringify(entry), parseAppends(appends));
 }
 
