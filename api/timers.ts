@@ -104,6 +104,7 @@ export const listSchedules = call({
     'Returns the schedules of all streams that the caller may read, sorted by stream and then by name. A page with fewer lines than `limit` is the last.',
   query: {
     prefix: field.optional(queryText('Return only the schedules of streams whose names begin with this.'), ''),
+    contains: field.optional(queryText('Return only those with this text in their name or stream, in any case.'), ''),
     after: field.optional(
       queryText('Start after this stream. To get the next page, pass the `stream` of the last line.'),
     ),

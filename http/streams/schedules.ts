@@ -9,6 +9,7 @@ import { mediaTypes } from '../../api/content.ts';
 import { invalid } from '../../api/errors.ts';
 import * as api from '../../api/timers.ts';
 import type { SortedMap } from '../../database/collections/packedMap.ts';
+import { unescaped } from '../../database/schema/jobNames.ts';
 import { type Timer, timerKeyOf } from '../../database/schema/timers.ts';
 import { send } from '../answer/answer.ts';
 import { answered, route } from '../routing/route.ts';
@@ -62,9 +63,11 @@ export const listSchedules = route(api.listSchedules, async ({ edge: { node, acc
   if (afterTimer !== undefined && query.after === undefined) throw invalid('after_timer needs after');
   const view = await viewToRead(node, ctx, query);
 
+  const contains = query.contains.toLowerCase();
   const isWanted = ({ stream, timer }: Named): boolean =>
     stream.startsWith(prefix) &&
     (stream > after || (stream === after && afterTimer !== undefined && timer.name > afterTimer)) &&
+    [unescaped(stream), timer.name].some((name) => name.toLowerCase().includes(contains)) &&
     !access.refusalOf(ctx, [`read=${stream}`]);
 
   const { table } = view;

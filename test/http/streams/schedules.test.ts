@@ -20,6 +20,7 @@ test('is sorted by stream and name, leaves out other timers, and has pages', asy
   await append(node, { stream: 'a', timers: { x: hourly } });
   assert.equal(await namesAt(''), ['a x', 'b/1 x', 'b/1 y', 'c x']);
   assert.equal(await get(node, 'schedules?prefix=b/'), await get(node, 'timers/b/1'));
+  assert.equal([await namesAt('contains=B/'), await namesAt('contains=y')], [['b/1 x', 'b/1 y'], ['b/1 y']]);
   assert.equal(await namesAt('limit=1'), ['a x']);
   assert.equal(await namesAt('limit=2&after=b/1&after_timer=x'), ['b/1 y', 'c x']);
   assert.equal(await namesAt('after=b/1'), ['c x']);
