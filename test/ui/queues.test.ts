@@ -6,7 +6,7 @@ import { filterIn, listLink, placeIn } from '../../ui/queues/address.ts';
 import { firstFailingStep, groupFailures } from '../../ui/queues/failures.ts';
 import { cut, idOf, listingsFor, reasonOf, reasonOfJob, type Standing } from '../../ui/queues/jobs.ts';
 import { hasEarlierFailures, triesOf } from '../../ui/queues/tries.ts';
-import { lastRunOf, ownerOf, runBodyOf, type Schedule, schedulesIn } from '../../ui/schedules/runs.ts';
+import { lastRunIdOf, ownerOf, runBodyOf, type Schedule, schedulesIn } from '../../ui/schedules/runs.ts';
 
 const Jobs = suite('a job');
 
@@ -142,19 +142,20 @@ const Runs = suite('a schedule');
 
 const run = { value: 1 };
 const done = { state: 'done' };
-function summaryOf(values: readonly unknown[], isWhole = true) {
-  const messages = values.map((value, i) => ({ stream: 's', offset: `${i}`, time: new Date(i), value }));
-  const last = lastRunOf(messages, isWhole);
-  return last && [last.outcome?.state, last.dueAt?.getTime(), last.skipped];
+/** Each message has its index as its time. */
+function idIn(...values: unknown[]) {
+  return lastRunIdOf(
+    'a',
+    values.map((value, i) => ({ stream: 's', offset: `${i}`, time: new Date(i), value })),
+  );
 }
 
 Runs('has as its last run the first one after the previous outcome', () => {
-  assert.is(summaryOf([]), undefined);
-  assert.equal(summaryOf([run, done]), ['done', 0, 0]);
-  assert.equal(summaryOf([run, done, run, run, done]), ['done', 2, 1]);
-  assert.equal(summaryOf([run, done, run, run]), [undefined, 2, 1]);
-  assert.equal(summaryOf([run, run], false), [undefined, undefined, 1]);
-  assert.equal(summaryOf([run, { state: 'dead' }, done]), ['done', undefined, 0]);
+  assert.equal([idIn(), idIn(done)], [undefined, undefined]);
+  assert.is(idIn(run, done), 'a@1970-01-01T00:00:00.000Z');
+  assert.is(idIn(run, done, run, run, done), 'a@1970-01-01T00:00:00.002Z');
+  assert.is(idIn(run, done, run, run), 'a@1970-01-01T00:00:00.002Z');
+  assert.is(idIn(run, { state: 'dead' }, done), 'a@1970-01-01T00:00:00.000Z');
 });
 
 Runs('is run by hand with exactly its value', () => {

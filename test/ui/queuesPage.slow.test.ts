@@ -67,9 +67,9 @@ async function checkPages({ log, open }: QueuesWorld): Promise<void> {
     await rowOf(name).getByRole('button', { name: 'Run now' }).click();
     await confirm();
   }
-  await rowOf('digest').getByText('✓ Done').waitFor();
+  await rowOf('digest').getByRole('link', { name: 'Done' }).waitFor();
   await rowOf('nightly')
-    .getByText(new RegExp(`Unfinished. ${unclaimed}`))
+    .getByText(new RegExp(`Waiting ${unclaimed}`))
     .waitFor();
   assert.ok(await rowOf('nightly').getByRole('button').isDisabled());
   await rowOf('poll').getByText('Appended at').waitFor();

@@ -1,4 +1,5 @@
-/** The page of a job with steps in a browser, against real workers. */
+/** The page of a job with steps, and the last run of a schedule, in a browser, against real workers. */
+import type { Route } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect, PermanentFailure } from '../../client/node.ts';
@@ -15,9 +16,9 @@ const Steps = suite('the page of a job with steps');
 
 type World = Pick<QueuesWorld, 'log' | 'cluster'> & Pick<Awaited<ReturnType<typeof visitOf>>, 'page'>;
 
-const test = (name: string, body: (world: World) => Promise<void>): void =>
+const test = (name: string, body: (world: World) => Promise<void>, nodes = 1): void =>
   (hasBrowser() ? Steps : Steps.skip)(name, () =>
-    withTestCluster({ nodes: 1 }, (cluster) =>
+    withTestCluster({ nodes }, (cluster) =>
       inBrowser(async (browser) => {
         const log = connect(cluster.urls, { notice: () => {} });
         const { page } = await visitOf(browser, `${cluster.urls[0]}/dashboard?lang=en#queues`);
@@ -40,15 +41,17 @@ test('shows results, errors, children and waits, and sends an event', async ({ l
   assert.match(state, /^Parked.*review: Waits for the event “approved” or “refused”\.$/s);
   assert.not.match(state, /Run now|delayed until/);
 
-  await page.locator('summary', { hasText: /labels.*Failed: 1\. Done: 11\./s }).click();
+  await page.locator('summary', { hasText: /^✓ labels.*Failed: 1\. Done: 11\./s }).click();
   await see(page, '1 to 10 of 12');
+  await page.locator('.step-children li', { hasText: /"lost" Dead.*no address/ }).waitFor();
+  await see(page, 'it will not get their new outcomes');
   await judge(page, 'steps');
   assert.is(await page.locator('main img').count(), 0);
   await page.locator('.step-children a').first().click();
   await page.locator('.job-state', { hasText: /^Dead.*It is a child of orders \/ 17/s }).waitFor();
   await page.getByRole('link', { name: '17', exact: true }).click();
 
-  await page.getByLabel('Event name').fill('aproved');
+  await page.getByLabel('Event name').fill('aproved ');
   await button('Send event').click();
   await see(page, 'No step waits for this event now.');
   await button('Confirm').click();
@@ -87,14 +90,69 @@ test('shows the output as it comes, without that of a failed try', async ({ log,
   await judge(page, 'output');
 });
 
-test('says to retry a dead child before its parent', async ({ log, page }) => {
-  const labels = log.queue('labels');
-  labels.work(() => Promise.reject(new PermanentFailure('no address')));
+test('shows the whole result of a step, and retries the dead children of a parent', async ({ log, page }) => {
+  const labels = log.queue<string>('labels');
+  let isMended = false;
+  labels.work(() => isMended || Promise.reject(new PermanentFailure('no address')));
   const orders = stepQueue(log, 'orders');
-  orders.work(({ call }) => call('label', labels, null));
+  orders.work(async ({ step, callAll }) => {
+    await step('long', () => `${'x'.repeat(5_000)} the end`);
+    await callAll('labels', labels, ['ann', 'bob', 'cy']);
+  });
+  await (await labels.add('stranger')).result().catch(() => {});
   await orders.add(null, { id: '17' });
   await goTo(page, '#queues/orders/17');
   await page.locator('.job-state', { hasText: /^Dead.*retry that child first/s }).waitFor();
+
+  await page.locator('summary', { hasText: 'long' }).click();
+  await page.getByRole('button', { name: 'Show all of it' }).click();
+  await see(page, 'the end');
+
+  isMended = true;
+  await page.locator('summary', { hasText: /^✕ labels/ }).click();
+  await page.locator('.step-children li', { hasText: '"ann"' }).getByRole('button', { name: 'Retry' }).click();
+  await see(page, '"ann" Done');
+  await page.locator('summary', { hasText: 'Failed: 2. Done: 1.' }).waitFor();
+  await page.getByRole('button', { name: 'Retry all' }).click();
+  await see(page, 'Retry 2 jobs?');
+  await page.getByRole('button', { name: 'Confirm' }).click();
+  await page.locator('summary', { hasText: /^✓ labels.*Done: 3/s }).waitFor();
+  assert.is((await labels.counts()).dead, 1, 'the job that is no child stays dead');
+});
+
+test("shows a schedule's last run in the state of its job, and finds schedules", async ({ log, cluster, page }) => {
+  const reports = log.queue<string>('reports');
+  const gate = Promise.withResolvers<void>();
+  let handle = (): Promise<void> => Promise.reject(new PermanentFailure('no data'));
+  reports.work(() => handle());
+  await reports.schedule('Sales/EU', 'sales', { everyMs: 86_400_000 });
+  await reports.schedule('other', 'other', { everyMs: 86_400_000 });
+  await goTo(page, '#schedules');
+  await page.getByLabel('Name, queue or stream').fill('nothing');
+  await see(page, 'No schedule matches.');
+  await page.getByLabel('Name, queue or stream').fill('sales/e ');
+  const lastRun = (name: string) => page.getByRole('row').getByRole('link', { name, exact: true });
+  const runNow = async (): Promise<void> => {
+    await page.getByRole('button', { name: 'Run now' }).click();
+    await page.getByRole('button', { name: 'Confirm' }).click();
+  };
+  await runNow();
+  await lastRun('Dead').waitFor();
+  handle = async () => {};
+  await reports.retry({ state: 'dead' });
+  await lastRun('Done').waitFor();
+
+  // So many runs are skipped that the one which runs is not among the newest messages.
+  handle = () => gate.promise;
+  await runNow();
+  await lastRun('Running').waitFor();
+  await cluster.advance(2_000);
+  await log.stream('jobs/reports/schedules/Sales%2FEU').append(Array(20).fill({ value: 'sales' }));
+  await reports.cancel({ state: 'running' });
+  gate.resolve();
+  await see(page, 'The runs that became due meanwhile were skipped.');
+  await lastRun('Cancelled').click();
+  await page.locator('.job-state', { hasText: /^Cancelled/ }).waitFor();
 });
 
 test('pages through many steps, leaves a parked job alone, and explains a rollback', async ({ log, cluster, page }) => {
@@ -129,5 +187,46 @@ test('pages through many steps, leaves a parked job alone, and explains a rollba
   await goTo(page, '#queues/imports/b');
   await page.locator('.job-state', { hasText: why }).waitFor();
 });
+
+test('sends each event once while the leader changes, and says that it is stored', async ({ log, cluster, page }) => {
+  const orders = stepQueue(log, 'orders');
+  orders.work(({ waitFor }) => waitFor('end', ['end']));
+  const job = await orders.add(null, { id: 'a' });
+  await goTo(page, '#queues/orders/a');
+  const send = async (event: string): Promise<void> => {
+    await page.getByLabel('Event name').fill(event);
+    await page.getByRole('button', { name: 'Send event' }).click();
+    await page.getByRole('button', { name: 'Confirm' }).click();
+  };
+  /** The first request is handled like this, and later ones go through. */
+  const intercept = (handle: (route: Route) => Promise<void>) => page.route(/\/send\b/, handle, { times: 1 });
+
+  await intercept(async (route) => {
+    cluster.cut(3);
+    await route.continue();
+    await cluster.settle([cluster.node(1), cluster.node(2)]);
+  });
+  await send('note');
+  await see(page, 'The event “note” is stored.');
+  cluster.heal();
+  await cluster.settle();
+
+  // This event ends the job, which then refuses all others. Its response is lost with the leader.
+  await intercept(async (route) => {
+    await route.fetch();
+    await job.result();
+    await cluster.leader.kill();
+    await route.abort();
+    await cluster.settle();
+  });
+  await send('end');
+  await see(page, /The event “end” is stored|did not confirm|already finished/);
+  assert.is(await page.locator('.job-events [role=status]').innerText(), '✓ The event “end” is stored.');
+  const entries = await Array.fromAsync(log.stream<{ event?: string }>('jobs/orders/steps/a').read());
+  assert.equal(
+    entries.flatMap(({ value }) => value.event ?? []),
+    ['note', 'end'],
+  );
+}, 3);
 
 Steps.run();

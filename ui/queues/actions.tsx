@@ -60,7 +60,7 @@ async function begin(order: Order): Promise<void> {
   current.value = { ...order, phase: 'counting', total: 1, count: 0, stop };
   if (filter.id !== undefined && routes[verb] === 'retry') return act();
   try {
-    const total = filter.id === undefined ? await countOf(queue, filter, stop.signal) : 1;
+    const total = filter.id === undefined ? (filter.ids?.length ?? (await countOf(queue, filter, stop.signal))) : 1;
     const relatives =
       routes[verb] === 'cancel' ? await countRelatives(queue, filter, { signal: stop.signal }) : undefined;
     update({ phase: total > 0 ? 'asking' : 'finished', total, relatives });
@@ -155,20 +155,21 @@ export function describeRelatives({ descendants, parents }: Relatives): string[]
   ].filter((line) => line !== false);
 }
 
-function Question({ queue, verb, filter: { state, tenant, error, id }, total, relatives }: Operation) {
+function Question({ queue, verb, filter: { state, tenant, error, id, ids }, total, relatives }: Operation) {
   const w = words.value;
+  const isOpenEnded = id === undefined && !ids;
   const scope = [
     `${w.queue}: ${queue}.`,
     `${w.state}: ${w[`is_${state}`]}.`,
     error ? w.errorContains(oneLine(error)) : '',
-    tenant ? `${w.tenant}: ${oneLine(tenant)}.` : id === undefined ? `${w.allTenants}.` : '',
+    tenant ? `${w.tenant}: ${oneLine(tenant)}.` : isOpenEnded ? `${w.allTenants}.` : '',
   ];
   const jobs = id === undefined ? w.someJobs(total, format.value.count(total)) : w.theJob(oneLine(cut(id, 255)));
   const will = [
     scope.join(' '),
     w[`${verb}Effect`],
     ...(relatives ? describeRelatives(relatives) : []),
-    ...(id === undefined ? [w.laterJobsToo] : []),
+    ...(isOpenEnded ? [w.laterJobsToo] : []),
   ];
   return (
     <Confirm

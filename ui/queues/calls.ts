@@ -22,6 +22,8 @@ export interface Filter {
   /** A text that the job's error contains. */
   readonly error?: string;
   readonly id?: string;
+  /** Chosen jobs, instead of all that match. */
+  readonly ids?: readonly string[];
 }
 
 /** The first step of a call has asked the leader, so the others need not. */

@@ -11,11 +11,11 @@ import type { Filter } from './calls.ts';
 
 const source = sourceOf<StreamSource>(log);
 
-const bodyOf = ({ state, tenant, error, id }: Filter) => ({
+const bodyOf = ({ state, tenant, error, id, ids }: Filter) => ({
   state,
   tenant: tenant || undefined,
   error,
-  ids: id === undefined ? undefined : [id],
+  ids: id === undefined ? ids : [id],
 });
 
 /** One step of retrying or cancelling. Its state makes sure that a job which has moved on is left alone. */

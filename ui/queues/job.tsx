@@ -11,6 +11,7 @@ import { Action, actionCount, Outcome } from '../consumers/actions.tsx';
 import { queueLink } from '../consumers/kinds.ts';
 import { Progress } from '../consumers/parts.tsx';
 import { log } from '../log.ts';
+import { LongText } from '../longText.tsx';
 import { linkTo } from '../messages/address.ts';
 import { bytesIn, oneLine } from '../messages/rowWindow.ts';
 import { isReadOnly } from '../mounted.ts';
@@ -20,7 +21,7 @@ import { JobButtons, JobOperation } from './actions.tsx';
 import { cut } from './jobs.ts';
 import { viewOf } from './jobView.ts';
 import { JobOutput } from './output.tsx';
-import { Block, failuresText, JobLink, ReasonText, spanOf, Text, Value, words } from './parts.tsx';
+import { failuresText, JobLink, ReasonText, spanOf, stateTones, Text, Value, words } from './parts.tsx';
 import type { JobView } from './reads.ts';
 import { StepReader } from './steps/reader.ts';
 import { SendEvent } from './steps/sendEvent.tsx';
@@ -31,7 +32,6 @@ import { TimeLine } from './timeLine.tsx';
 
 const maxStreamBytes = 255;
 const maxShownWaits = 5;
-const tones: Partial<Record<JobState, string>> = { done: 'good', dead: 'bad', retrying: 'warn' };
 
 type Props = { readonly queue: string; readonly id: string };
 type ViewProps = Props & { readonly view: JobView };
@@ -141,7 +141,7 @@ function State({ queue, id, view, steps }: StateProps) {
   return (
     <section class="panel job-state" aria-label={w.state}>
       <div class="panel-head">
-        <h3 class={tones[state]}>{w[`is_${state}`]}</h3>
+        <h3 class={stateTones[state]}>{w[`is_${state}`]}</h3>
         {!isJoined && !isDiscarded && (
           <JobButtons queue={queue} filter={{ state, id }} only={['run', 'retry', 'discard']} />
         )}
@@ -183,7 +183,7 @@ function State({ queue, id, view, steps }: StateProps) {
             {failures > 0 && `${failuresText(job)}. `}
             {w.lastError}
           </h4>
-          <Block of={String(error ?? '')} />
+          <LongText of={String(error ?? '')} />
         </>
       )}
       {state === 'done' && <h4>{job.result === undefined ? w.noResult : w.result}</h4>}

@@ -4,7 +4,8 @@ import { computed } from '@preact/signals';
 import type { GroupSummary, JobState } from '../../client/index.ts';
 import { jsonText } from '../../client/stored.ts';
 import { queueLink } from '../consumers/kinds.ts';
-import { manyLines, oneLine } from '../messages/rowWindow.ts';
+import { LongText } from '../longText.tsx';
+import { oneLine } from '../messages/rowWindow.ts';
 import { format, wordsOf } from '../preferences.ts';
 import { cut, isBeingDeleted, type LimitCause, type Reason, type ShownJob, type Standing } from './jobs.ts';
 import { jobWords } from './jobWords.ts';
@@ -15,7 +16,6 @@ import { queueWords } from './words.ts';
 export const words = computed(() => ({ ...wordsOf(queueWords), ...wordsOf(jobWords), ...wordsOf(stepWords) }));
 
 const maxLineLength = 255;
-const maxBlockLength = 4_000;
 
 /** A user's text, on one line. */
 export const Text = ({ of }: { readonly of: string }) => <bdi>{oneLine(cut(of, maxLineLength))}</bdi>;
@@ -25,9 +25,7 @@ export const ShortValue = ({ of }: { readonly of: unknown }) => (
     <Text of={cut(of === undefined ? '' : jsonText(of), 80)} />
   </code>
 );
-/** A user's text of several lines. */
-export const Block = ({ of }: { readonly of: string }) => <pre>{manyLines(cut(of, maxBlockLength))}</pre>;
-export const Value = ({ of }: { readonly of: unknown }) => <Block of={jsonText(of, 2)} />;
+export const Value = ({ of }: { readonly of: unknown }) => <LongText of={jsonText(of, 2)} />;
 
 export const JobLink = ({ queue, id }: { readonly queue: string; readonly id: string }) => (
   <a href={queueLink(queue, id)}>
@@ -52,6 +50,7 @@ export const lengthOf = (ms: number): string => (ms < 1_000 ? format.value.durat
 export const failuresText = (job: ShownJob): string =>
   words.value.failedTimes(job.failures ?? 0) + (hasEarlierFailures(job) ? ` ${words.value.sinceRetry}` : '');
 
+export const stateTones: Partial<Record<JobState, string>> = { done: 'good', dead: 'bad', retrying: 'warn' };
 export const toneOf = (state: JobState, count = 0): string =>
   count === 0 ? 'faint' : state === 'dead' ? 'bad' : state === 'retrying' ? 'warn' : '';
 

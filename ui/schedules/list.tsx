@@ -15,25 +15,27 @@ import { linkTo } from '../messages/address.ts';
 import { oneLine } from '../messages/rowWindow.ts';
 import { isReadOnly } from '../mounted.ts';
 import { format } from '../preferences.ts';
-import { reasonOf } from '../queues/jobs.ts';
-import { ReasonText, ShortValue, spanOf, Text, words } from '../queues/parts.tsx';
-import { messagesOf, standingIn } from '../queues/reads.ts';
-import { seesGroupOf, timeoutMs } from '../queues/streams.ts';
+import { spanOf, Text, words } from '../queues/parts.tsx';
+import { timeoutMs } from '../queues/streams.ts';
 import { Table } from '../table.tsx';
 import { usePolled } from '../usePolled.ts';
-import { lastRunOf, ownerOf, runBodyOf, type Schedule, schedulesIn } from './runs.ts';
+import { LastRun, type Runs, runsOf } from './lastRun.tsx';
+import { ownerOf, runBodyOf, type Schedule, schedulesIn } from './runs.ts';
 
 const pageRows = 25;
 const pollMs = 2_000;
 /** A node with millions of timers may have to search them all. */
 const listTimeoutMs = 30_000;
-/** How many of a schedule's newest messages are read to find its last run. */
-const readMessages = 10;
 
 /** Asks for one more than a page, to know whether more follow. */
-async function pageOf(prefix: string, last: Schedule | undefined, signal: AbortSignal): Promise<Schedule[]> {
+async function pageOf(
+  prefix: string,
+  contains: string,
+  last: Schedule | undefined,
+  signal: AbortSignal,
+): Promise<Schedule[]> {
   const after = last && { after: last.stream, after_timer: last.timer };
-  const query = { prefix, limit: pageRows + 1, ...after };
+  const query = { prefix, contains, limit: pageRows + 1, ...after };
   return schedulesIn(await (await send('GET /v1/schedules', { query, signal, timeoutMs: listTimeoutMs })).text());
 }
 
@@ -42,21 +44,42 @@ export function Schedules({ prefix = '' }: { readonly prefix?: string }) {
   const w = words.value;
   /** The last schedule of each earlier page. */
   const [ends, setEnds] = useState<readonly Schedule[]>([]);
-  const read = usePolled((signal) => pageOf(prefix, ends.at(-1), signal), { pauseMs: () => pollMs, inputs: [ends] });
+  /** It is undefined until the user searches. From then on, the box stays even if the list is empty. */
+  const [text, setText] = useState<string>();
+  const search = (typed: string): void => {
+    setText(typed.trim());
+    setEnds([]);
+  };
+  const read = usePolled((signal) => pageOf(prefix, text ?? '', ends.at(-1), signal), {
+    pauseMs: () => pollMs,
+    inputs: [ends],
+  });
   if (!read.value) return prefix && !read.error ? null : <Progress {...read} />;
   const schedules = read.value.slice(0, pageRows);
-  if (schedules.length === 0 && ends.length === 0 && !read.error) return prefix ? null : <HowToStart />;
+  if (schedules.length === 0 && ends.length === 0 && text === undefined && !read.error)
+    return prefix ? null : <HowToStart />;
   const last = read.value.length > pageRows && schedules.at(-1);
   return (
     <section class="panel schedules" aria-label={w.schedules}>
-      <h3>{w.schedules}</h3>
+      <div class="panel-head">
+        <h3>{w.schedules}</h3>
+        <input
+          type="search"
+          aria-label={w.findSchedule}
+          placeholder={w.findSchedule}
+          maxLength={255}
+          onInput={({ currentTarget }) => search(currentTarget.value)}
+        />
+      </div>
       <Progress {...read} />
       <Table label={w.tableOf(w.schedules)} texts={[w.schedule, w.lastRun, w.nextRun]} numbers={[w.actions]}>
         {schedules.map((schedule) => (
           <Row key={`${schedule.stream}\n${schedule.timer}`} schedule={schedule} namesQueue={!prefix} />
         ))}
       </Table>
-      <p class="note">{w.localTimes(Intl.DateTimeFormat().resolvedOptions().timeZone)}</p>
+      <p class="note">
+        {schedules.length > 0 ? w.localTimes(Intl.DateTimeFormat().resolvedOptions().timeZone) : w.noScheduleMatches}
+      </p>
       {(last || ends.length > 0) && (
         <div class="panel-head paging">
           <PageButton label={w.previous} to={ends.length > 0 && ends.slice(0, -1)} onTurn={setEnds} />
@@ -74,14 +97,6 @@ const HowToStart = () => (
   </div>
 );
 
-async function runsOf(queue: string, stream: string, signal: AbortSignal) {
-  const messages = await messagesOf(stream, readMessages, { last: readMessages, signal });
-  const run = lastRunOf(messages, messages.length < readMessages);
-  const group = run && !run.outcome ? await standingIn(queue, stream, signal) : undefined;
-  return { run, group, tail: messages.at(-1)?.offset ?? '-1' };
-}
-type Runs = Awaited<ReturnType<typeof runsOf>>;
-
 function Row({ schedule, namesQueue }: { readonly schedule: Schedule; readonly namesQueue: boolean }) {
   const [w, f] = [words.value, format.value];
   const { stream, timer, at, last_at, cron, time_zone, every_ms = 0 } = schedule;
@@ -89,10 +104,13 @@ function Row({ schedule, namesQueue }: { readonly schedule: Schedule; readonly n
   const name = owner?.name ?? timer;
   const [asked, setAsked] = useState<{ readonly tail: string | undefined } | null>(null);
   const [outcome, setOutcome] = useState<{ readonly tone: string; readonly text: string } | null>(null);
-  const runs = usePolled(async (signal) => owner && runsOf(owner.queue, stream, signal), {
-    pauseMs: () => (owner ? pollMs : Infinity),
-    inputs: [last_at, outcome, !owner],
-  });
+  const runs = usePolled<Runs | undefined>(
+    async (signal, before) => owner && runsOf(owner.queue, name, signal, before),
+    {
+      pauseMs: () => (owner ? pollMs : Infinity),
+      inputs: [last_at, outcome, !owner],
+    },
+  );
 
   const run = async (): Promise<void> => {
     setOutcome({ tone: 'faint', text: w.sending });
@@ -107,9 +125,13 @@ function Row({ schedule, namesQueue }: { readonly schedule: Schedule; readonly n
       });
     }
   };
-  const isUnfinished = !!runs.value?.run && !runs.value.run.outcome;
+  const fired = last_at ? w.fired(f.moment(Date.parse(last_at))) : w.notFiredYet;
   const isAllowed = may(`write=${stream}`);
-  const refusal = isAllowed ? (isUnfinished ? w.wouldBeSkipped : undefined) : w.needsRight(`write=${oneLine(stream)}`);
+  const refusal = isAllowed
+    ? runs.value?.isUnfinished
+      ? w.wouldBeSkipped
+      : undefined
+    : w.needsRight(`write=${oneLine(stream)}`);
   return (
     <tr>
       <th scope="row">
@@ -134,8 +156,8 @@ function Row({ schedule, namesQueue }: { readonly schedule: Schedule; readonly n
         </small>
       </th>
       <td data-label={w.lastRun}>
-        {!owner && (last_at ? w.fired(f.moment(Date.parse(last_at))) : w.notFiredYet)}
-        {owner && runs.value && <LastRun queue={owner.queue} runs={runs.value} lastAt={last_at} />}
+        {!owner && fired}
+        {owner && runs.value && <LastRun queue={owner.queue} runs={runs.value} fired={fired} />}
         {owner && runs.error && <small class="warn">{w.cannotReadRuns}</small>}
       </td>
       <td data-label={w.nextRun}>{f.moment(Date.parse(at))}</td>
@@ -163,60 +185,5 @@ function Row({ schedule, namesQueue }: { readonly schedule: Schedule; readonly n
         )}
       </td>
     </tr>
-  );
-}
-
-interface LastRunProps {
-  readonly queue: string;
-  readonly runs: Runs;
-  readonly lastAt: string | undefined;
-}
-
-function LastRun({ queue, runs: { run, group }, lastAt }: LastRunProps) {
-  const [w, f] = [words.value, format.value];
-  if (!run) return <>{lastAt ? w.fired(f.moment(Date.parse(lastAt))) : w.notFiredYet}</>;
-  const { outcome, endedAt, dueAt, skipped } = run;
-  const { failures = 0, error = '' } = group?.position ?? {};
-  const ended = endedAt && f.moment(+endedAt);
-  return (
-    <>
-      {!outcome && (
-        <>
-          <span class="warn">{w.stillUnfinished}</span>{' '}
-          <ReasonText queue={queue} group={group} reason={reasonOf({ group, seesGroup: seesGroupOf(queue) })} />
-          {failures > 0 && (
-            <small class="bad">
-              {w.failedTimes(failures)}: <Text of={error} />
-            </small>
-          )}
-        </>
-      )}
-      {outcome?.state === 'done' && (
-        <>
-          <span class="good">✓ {w.is_done}</span> {ended}
-          {outcome.result !== undefined && (
-            <small>
-              {w.result}: <ShortValue of={outcome.result} />
-            </small>
-          )}
-        </>
-      )}
-      {outcome?.state === 'dead' && (
-        <>
-          <span class="bad">✕ {w.is_dead}</span> {ended}
-          <small class="bad">{typeof outcome.error === 'string' && <Text of={outcome.error} />}</small>
-        </>
-      )}
-      {outcome?.state === 'skipped' && (
-        <>
-          <span class="warn">{w.wasSkipped}</span> {ended}
-        </>
-      )}
-      {outcome?.state === 'cancelled' && `${w.is_cancelled} ${ended ?? ''}`}
-      <small class="faint">
-        {dueAt && outcome?.state !== 'skipped' && w.wasDue(f.moment(+dueAt))} {!outcome && w.wouldBeSkipped}
-        {outcome && outcome.state !== 'skipped' && skipped > 0 && w.laterSkipped}
-      </small>
-    </>
   );
 }

@@ -1,9 +1,9 @@
-/** Reads the listing of schedules, and tells from a queue's stream how a schedule's last run went. Pure. */
+/** Reads the listing of schedules, and tells from a queue's stream which job a schedule's last run is. Pure. */
 
 import type { LineOf } from '../../api/call.ts';
 import type { listSchedules } from '../../api/timers.ts';
 import type { Envelope } from '../../client/index.ts';
-import { isJob, isOutcome, type Outcome } from '../../client/stored.ts';
+import { isJob, isOutcome } from '../../client/stored.ts';
 import { folderOf, keyOf, ownTimer } from '../../database/schema/jobNames.ts';
 import { queueIn } from '../queues/jobs.ts';
 
@@ -32,32 +32,12 @@ export function ownerOf({ stream, timer, value }: Schedule): { queue: string; na
 export const runBodyOf = ({ stream, json }: Schedule, expected?: string): string =>
   `{"appends":[${JSON.stringify({ stream, expected }).slice(0, -1)},"values":[${json}]}]}`;
 
-export interface LastRun {
-  /** It is missing while the run is unfinished. */
-  readonly outcome: Outcome | undefined;
-  readonly endedAt: Date | undefined;
-  /** When the run was due. It is missing if that lies before the messages that were read, and for a replay. */
-  readonly dueAt: Date | undefined;
-  /** At least this many runs became due while it was unfinished. Workers skip them. */
-  readonly skipped: number;
-}
-
 /**
- * Of the runs between two outcomes, a worker takes only the first. `messages` are the newest of the stream, and `isWhole` says that
- * there are no others.
+ * Of the runs between two outcomes, only the first becomes a job. `messages` are the newest of the stream, so if that run lies before them,
+ * no job has the id that this returns.
  */
-export function lastRunOf(messages: readonly Envelope<unknown>[], isWhole: boolean): LastRun | undefined {
-  const last = messages.at(-1);
-  if (!last) return undefined;
-  const outcome = isOutcome(last.value) ? last.value : undefined;
-  const earlier = outcome ? messages.slice(0, -1) : messages;
-  const start = earlier.findLastIndex(({ value }) => isOutcome(value)) + 1;
-  const runs = earlier.slice(start);
-  const first = start > 0 || isWhole ? runs[0] : undefined;
-  return {
-    outcome,
-    endedAt: outcome && last.time,
-    dueAt: first?.due ?? first?.time,
-    skipped: Math.max(0, runs.length - 1),
-  };
+export function lastRunIdOf(name: string, messages: readonly Envelope<unknown>[]): string | undefined {
+  const last = messages.findLastIndex(({ value }) => !isOutcome(value));
+  const first = messages[messages.findLastIndex(({ value }, i) => i < last && isOutcome(value)) + 1];
+  return last < 0 ? undefined : `${name}@${first?.time?.toISOString()}`;
 }

@@ -9,8 +9,8 @@ import { cancelType, isUnstored, retryType, startType, structureStreamOf } from 
 import { may } from '../access.ts';
 import { workflowLink } from '../consumers/kinds.ts';
 import { Progress } from '../consumers/parts.tsx';
+import { LongText } from '../longText.tsx';
 import { linkTo } from '../messages/address.ts';
-import { manyLines } from '../messages/rowWindow.ts';
 import { format } from '../preferences.ts';
 import { usePolled } from '../usePolled.ts';
 import { Buttons, Helpers, repairCount, Status, slowMs, words } from './parts.tsx';
@@ -199,12 +199,7 @@ function Value({ title, value }: { readonly title: string; readonly value: unkno
   return (
     <>
       <h3>{title}</h3>
-      {isUnstored(value) ? (
-        <p class="faint">{words.value.notStored}</p>
-      ) : (
-        // biome-ignore lint/a11y/noNoninteractiveTabindex: a scrollable region must be reachable by keyboard.
-        <pre tabIndex={0}>{manyLines(text.length > maxValueLength ? `${text.slice(0, maxValueLength)}…` : text)}</pre>
-      )}
+      {isUnstored(value) ? <p class="faint">{words.value.notStored}</p> : <LongText of={text} cutAt={maxValueLength} />}
     </>
   );
 }

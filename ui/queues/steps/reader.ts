@@ -25,6 +25,13 @@ const showFailing = ({ failedAt, retryAt, ...step }: FailingStep): ShownStep => 
   until: retryAt,
 });
 
+/** The fold changes its steps in place, so only a copy is drawn again. It also has a `callAll` as failed that has resolved with `settled`. */
+function showStep({ call, ...step }: Step): ShownStep {
+  if (!call) return step;
+  const hasResolved = call.isSettled && call.missing === 0;
+  return { ...step, call: { ...call }, ...(hasResolved && { state: 'done', error: undefined }) };
+}
+
 export class StepReader {
   readonly #stream: string;
   #fold = new StepFold();
@@ -49,7 +56,10 @@ export class StepReader {
       this.#after = 'first';
     }
     return {
-      steps: [...this.#fold.steps.values(), ...Array.from(this.#fold.failing.values(), showFailing)],
+      steps: [
+        ...Array.from(this.#fold.steps.values(), showStep),
+        ...Array.from(this.#fold.failing.values(), showFailing),
+      ],
       keptEvents: this.#fold.keptEventNames,
     };
   }

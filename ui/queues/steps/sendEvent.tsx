@@ -1,16 +1,16 @@
 /** The form that sends a job an event, and the events that no wait has taken. */
 import { useState } from 'preact/hooks';
+import { call, keyFor, type StreamSource, sourceOf } from '../../../client/raw.ts';
 import { streamOf } from '../../../database/schema/jobNames.ts';
 import { stepLimits } from '../../../database/schema/stepEntries.ts';
 import { may } from '../../access.ts';
-import { send as sendCall } from '../../api.ts';
 import { Confirm } from '../../confirm.tsx';
 import { actionCount } from '../../consumers/actions.tsx';
+import { log } from '../../log.ts';
 import { bytesIn, oneLine } from '../../messages/rowWindow.ts';
 import { isReadOnly } from '../../mounted.ts';
 import { cut } from '../jobs.ts';
 import { Text, words } from '../parts.tsx';
-import { timeoutMs } from '../streams.ts';
 import type { JobSteps } from './reader.ts';
 
 const maxOfferedEvents = 10;
@@ -31,6 +31,7 @@ const draftOf = (event: string, data: string): Draft => ({
 });
 
 function problemOf({ event, data }: Draft): string | undefined {
+  if (!event) return words.value.eventUnnamed;
   if (bytesIn(event) > stepLimits.nameBytes) return words.value.eventTooLong(stepLimits.nameBytes);
   try {
     if (data.trim()) JSON.parse(data);
@@ -40,10 +41,12 @@ function problemOf({ event, data }: Draft): string | undefined {
   }
 }
 
+/** The library repeats the call through a change of leader. Its key finds the first outcome, even if the event has ended the job. */
 async function post(queue: string, id: string, { event, data, eventId }: Draft): Promise<void> {
   const fields = JSON.stringify({ id, event, event_id: eventId });
   const encoded = data.trim() ? `${fields.slice(0, -1)},"data":${data}}` : fields;
-  await sendCall('POST /v1/queues/:name/send', { params: { name: queue }, encoded, timeoutMs });
+  const source = sourceOf<StreamSource>(log);
+  await call(source, 'POST /v1/queues/:name/send', { params: { name: queue }, encoded, key: keyFor(source) }, {});
 }
 
 interface SendProps extends JobSteps {
@@ -63,7 +66,10 @@ export function SendEvent({ queue, id, steps, keptEvents, hasEnded }: SendProps)
 
   const ask = (submission: Event): void => {
     submission.preventDefault();
-    const problem = problemOf(draft);
+    // Spaces around a name are a slip of the keyboard, unless the job waits for exactly that name.
+    const meant = awaited.has(draft.event) ? draft : { ...draft, event: draft.event.trim() };
+    const problem = problemOf(meant);
+    setDraft(meant);
     setStatus(problem ? { tone: 'bad', text: problem } : undefined);
     if (!problem) setPhase('asking');
   };

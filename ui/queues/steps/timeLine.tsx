@@ -1,9 +1,10 @@
 /** A job's steps on a timeline. Each row opens to show the step's times, its whole result or error, and its children. */
 import { useState } from 'preact/hooks';
+import { LongText } from '../../longText.tsx';
 import { format } from '../../preferences.ts';
 import { Count } from '../../table.tsx';
 import type { ShownJob } from '../jobs.ts';
-import { Block, lengthOf, ShortValue, Text, Value, words } from '../parts.tsx';
+import { lengthOf, ShortValue, Text, Value, words } from '../parts.tsx';
 import { titleOf } from '../tries.ts';
 import { ChildCounts, Children } from './children.tsx';
 import { usePaged } from './paging.tsx';
@@ -154,7 +155,7 @@ function Outcome({ step, state }: StepProps) {
   return <>{kind === 'waitFor' && w.timedOut}</>;
 }
 
-function Details({ step: { kind, beganAt, endedAt, call, error, result } }: Pick<StepProps, 'step'>) {
+function Details({ step: { beganAt, endedAt, call, error, result, isFinal } }: Pick<StepProps, 'step'>) {
   const w = words.value;
   const { moment } = format.value;
   return (
@@ -162,9 +163,9 @@ function Details({ step: { kind, beganAt, endedAt, call, error, result } }: Pick
       <p class="note">
         {w.started}: {moment(beganAt)}. {endedAt !== undefined && `${w.ended}: ${moment(endedAt)}.`}
       </p>
-      {error && <Block of={titleOf(error.name, error.message)} />}
-      {result !== undefined && kind !== 'callAll' && <Value of={result} />}
-      {call && call.children.length > 0 && <Children call={call} />}
+      {error && <LongText of={titleOf(error.name, error.message)} />}
+      {result !== undefined && !call && <Value of={result} />}
+      {call && call.children.length > 0 && <Children call={call} isFinal={isFinal} />}
     </div>
   );
 }
