@@ -6,7 +6,7 @@ import { tenantNames } from './drafts.ts';
 import { holdersOf } from './lifeChecks.ts';
 import { isUnfinished, type Job, type State, type View, viewsSince } from './model/job.ts';
 import { callOwnedQueue } from './ownedCalls.ts';
-import { matches, matchesThroughout } from './surveys.ts';
+import { matches, matchesThroughout, someErrors } from './surveys.ts';
 import { operatorTimeoutMs, type QueueWorld } from './world.ts';
 
 const statesOf = {
@@ -79,7 +79,7 @@ export class Actions {
     return random.pick<JobSelection>([
       { state },
       { state },
-      { state },
+      ['retrying', 'dead'].includes(state) ? { state, error: someErrors } : { error: someErrors },
       { state, tenant },
       { tenant },
       { ids },

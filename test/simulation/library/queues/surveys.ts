@@ -20,14 +20,18 @@ export async function checkCounts(world: QueueWorld, process: AppProcess): Promi
     journal.report('L34', `counts() says ${JSON.stringify(counts)}, but the queue has had ${JSON.stringify(expected)}`);
 }
 
-export function drawFilter({ random }: AppProcess): JobFilter {
-  return {
-    ...(random.chance(0.9) && { state: random.pick(states) }),
-    ...(random.chance(0.3) && { tenant: random.pick(tenantNames) }),
-  };
+/** About half of the failures have this in their error. */
+export const someErrors = 'has failed';
+
+export function drawFilter({ random, isOld }: AppProcess): JobFilter {
+  const state = random.chance(0.9) && random.pick(states);
+  if (random.chance(0.3)) return { ...(state && { state }), tenant: random.pick(tenantNames) };
+  if (state) return { state };
+  return isOld ? {} : random.pick([{}, { error: someErrors }]);
 }
 
-export function matches({ isCounted, status, job }: View, { state, tenant }: JobFilter): boolean {
+export function matches({ isCounted, status, job }: View, { state, tenant, error }: JobFilter): boolean {
+  if (error && !status.error?.includes(error)) return false;
   return isCounted && status.state === (state ?? status.state) && job.tenant === (tenant ?? job.tenant);
 }
 
