@@ -31,7 +31,7 @@ async function getThrough({ log, cluster, open }: QueuesWorld, language: 'en' | 
   await cluster.advance(10_000); // Only the dead letters are left after this.
 
   const page = await open(owner, `?lang=${language}#queues`);
-  const press = (name: string | RegExp) => page.getByRole('button', { name, exact: true }).first().click();
+  const press = (name: string | RegExp) => page.getByRole('button', { name, exact: true }).click();
   const tile = (label: string, count: number) => page.getByRole('link', { name: `${label} ${count}`, exact: true });
   await goTo(page, '#overview');
   await page.locator(`.queue-list a[href="#queues/${name}"]`).click();
@@ -48,7 +48,7 @@ async function getThrough({ log, cluster, open }: QueuesWorld, language: 'en' | 
   await page.goBack();
 
   await page.getByRole('combobox', { name: w.tenant }).fill('acme');
-  await page.getByRole('button', { name: w.discardAll }).first().press('Enter'); // The list has not followed the tenant yet.
+  await page.getByRole('button', { name: w.discardAll }).press('Enter'); // The list has not followed the tenant yet.
   await see(page, w.discardQuestion(w.someJobs(6, '6')));
   await page.locator('.job-states').getByText(`${w.dead} 6`).waitFor();
   await press(/^Confirm/);
@@ -128,7 +128,7 @@ test('retries one group of failures and deletes a queue, although the leader cha
     await page.getByRole('row', { name: /“was declined”.*Dead: 500/ }).waitFor();
     await loseLeaderDuring(page, cluster, '/retry', async () => {
       const group = page.getByRole('row', { name: /“timeout for order”.*Dead: 2,500/ });
-      await group.getByRole('button', { name: 'Retry all' }).click();
+      await group.getByRole('button', { name: 'Retry these' }).click();
       await see(page, 'Retry 2,500 jobs?');
       await press('Confirm');
       await page.locator('.job-operation :is(.good, .bad)').waitFor();
@@ -145,7 +145,7 @@ test('retries one group of failures and deletes a queue, although the leader cha
     const { receipt } = await calls.post('/claim', { steps: true });
     await calls.post('/step', { receipt, name: 'print', job: { queue: 'letters', id: 'child', value: 1 } });
     await calls.post('/fail', { receipt, error: 'no', permanent: true });
-    await page.getByRole('row', { name: /“no”/ }).getByRole('button', { name: 'Discard all' }).click();
+    await page.getByRole('row', { name: /“no”/ }).getByRole('button', { name: 'Discard these' }).click();
     await see(page, 'further descendants, in whatever queue: 1.');
     await press('Cancel');
     await press('Delete queue');

@@ -119,7 +119,7 @@ export function JobButtons({ only, ...order }: Omit<Order, 'verb'> & { readonly 
             title={missing && w.needsRight(missing)}
             onClick={onFirstClick(() => begin({ ...order, verb }))}
           >
-            {w[`${verb}${filter.id === undefined ? 'All' : 'One'}`]}
+            {w[`${verb}${filter.error ? 'These' : filter.id === undefined ? 'All' : 'One'}`]}
           </button>
         ))}
     </span>
