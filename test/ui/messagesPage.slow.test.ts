@@ -116,6 +116,12 @@ test('finds text that JSON has escaped under a prefix, and drops the rows of a d
       await page.keyboard.press('Enter');
       await showsRows(page, [shown]);
     }
+    await page.getByRole('link', { name: 'Muñoz' }).click();
+    await page.getByRole('dialog').getByRole('link', { name: 'people/a' }).click();
+    await page.getByRole('heading', { name: 'people/a' }).waitFor();
+    await page.goBack();
+    await showsRows(page, ['3', escaped]);
+    assert.is(await page.getByRole('dialog').count(), 0);
   });
 });
 

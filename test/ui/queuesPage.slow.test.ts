@@ -26,9 +26,12 @@ async function checkPages({ log, open }: QueuesWorld): Promise<void> {
   const zeta = page.getByRole('row', { name: 'zeta Its own limit: 7 at a time' });
   await zeta.getByRole('button', { name: 'Pause' }).click();
   await zeta.getByRole('button', { name: 'Resume' }).waitFor();
+  await page.locator('.outcome.good').waitFor();
+  await page.locator('.job-states').getByRole('link', { name: 'Dead' }).click();
+  await page.locator('.outcome').waitFor({ state: 'detached' });
   const deadRow = `Failed once: ${markup} "die" Its last try took .* Retry`;
   assert.match((await rowsIn(page, 'Dead')).join('\n'), new RegExp(`^dead/1 ${deadRow} Discard$`));
-  await page.getByLabel('Job id').fill('17');
+  await page.getByLabel('Job id').fill('17 ');
   await page.keyboard.press('Enter');
   await see(page, 'Its tenant has reached its limit of 1 at a time.');
   await page.getByRole('button', { name: 'Cancel job' }).click();
@@ -86,6 +89,14 @@ async function checkPages({ log, open }: QueuesWorld): Promise<void> {
     .getByRole('link', { name: /^nightly@/ })
     .click();
   await page.locator('.job-state', { hasText: new RegExp(unclaimed) }).waitFor();
+
+  await Promise.all(Array.from({ length: 21 }, (_, i) => log.queue('many').add(i, { id: `job-${10 + i}` })));
+  await goTo(page, '#queues/many');
+  await page.locator('.job-list').getByRole('button', { name: 'Next' }).click();
+  await page.locator('.job-list').getByRole('link', { name: 'job-30' }).click();
+  await page.locator('.job-state').waitFor();
+  await page.goBack();
+  await page.locator('.job-list').getByRole('link', { name: 'job-30' }).waitFor();
 }
 
 test('say why each job has not run, who uses up the queue, and how a schedule has run', () => withQueues(checkPages));

@@ -14,6 +14,7 @@ import { isLive, knownLeader, members, state } from '../live.ts';
 import { words } from '../network/texts.ts';
 import { format } from '../preferences.ts';
 import { faultWords } from '../standing.tsx';
+import { useDismissal } from '../useDismissal.ts';
 
 interface Question {
   readonly ask: string;
@@ -37,6 +38,10 @@ function orderFor<R extends Route>(route: R, input: Input<R>, silences = false):
 
 function Asking() {
   const asked = question.value;
+  useDismissal(() => {
+    question.value = null;
+    failure.value = null;
+  });
   return asked && <Confirm {...asked} onConfirm={asked.order} onClose={() => (question.value = null)} />;
 }
 

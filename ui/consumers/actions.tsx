@@ -1,6 +1,5 @@
 /** The buttons that control a group. Their rows come and go, so the question and the outcome are shown apart from them. */
 import { signal } from '@preact/signals';
-import { useEffect } from 'preact/hooks';
 import type { SentBodyOf } from '../../api/call.ts';
 import type { replayDeadLetters } from '../../api/deadLetters.ts';
 import type { Grant } from '../../api/rights.ts';
@@ -10,6 +9,7 @@ import { onFirstClick } from '../clicks.ts';
 import { Confirm } from '../confirm.tsx';
 import { isReadOnly } from '../mounted.ts';
 import { format } from '../preferences.ts';
+import { useDismissal } from '../useDismissal.ts';
 import { words } from './parts.tsx';
 
 export interface Target {
@@ -81,12 +81,10 @@ export function Action(props: ActionProps) {
 /** A page with actions needs one of these. */
 export function Outcome() {
   const [w, props] = [words.value, asked.value];
-  useEffect(
-    () => () => {
-      [outcome.value, asked.value] = [null, null];
-    },
-    [],
-  );
+  useDismissal(() => {
+    outcome.value = null;
+    asked.value = null;
+  });
   return (
     <>
       <p role="status" class={outcome.value ? `banner outcome ${outcome.value.tone}` : 'unseen'}>

@@ -1,5 +1,4 @@
 /** A group's open dead letters, oldest first, with a filter and paging. */
-import { useState } from 'preact/hooks';
 import type { GroupSummary } from '../../client/index.ts';
 import type { RouteQuery } from '../../client/wire.ts';
 import { useList } from '../api.ts';
@@ -8,6 +7,7 @@ import { idIn } from '../messages/parseAddress.ts';
 import { oneLine } from '../messages/rowWindow.ts';
 import { format } from '../preferences.ts';
 import { Count, Table } from '../table.tsx';
+import { useRemembered } from '../useRemembered.ts';
 import { Action, actionCount, type Target } from './actions.tsx';
 import { PageButton, Progress, StreamLink, words } from './parts.tsx';
 
@@ -29,7 +29,7 @@ export function Letters(summary: GroupSummary) {
   const { group, dead } = summary;
   const target = { group, isQueue: 'queue' in summary };
   /** `ends` has the last letter of each earlier page. */
-  const [{ contains, ends }, setPlace] = useState({ contains: '', ends: [] as readonly string[] });
+  const [{ contains, ends }, setPlace] = useRemembered('letters', { contains: '', ends: [] as readonly string[] });
   const after = ends.at(-1);
   const read = useLetters(summary, { contains, ...(after && { after }) });
   const letters = read.value ?? [];
@@ -51,6 +51,7 @@ export function Letters(summary: GroupSummary) {
           aria-label={w.filter}
           placeholder={w.filter}
           maxLength={255}
+          defaultValue={contains}
           onInput={({ currentTarget }) => setPlace({ contains: currentTarget.value.trim(), ends: [] })}
         />
       </div>

@@ -164,8 +164,20 @@ export function MessageDialog({ browser, stream, id, onClose }: DialogProps) {
   const violation = (search.found.value ?? window.value)?.rows.some((row) => row.id === id && row.violation) ?? false;
   const message = !answer.error && answer.value && { ...answer.value, violation };
   const isLoading = !answer.atMs && !answer.error;
+  /** Following a link to another page closes the dialog, so Back must lead to the list behind it. */
+  const leave = ({ target, ctrlKey, metaKey }: MouseEvent): void => {
+    if ((target as Element).closest('a:not(.cause a)') && !ctrlKey && !metaKey)
+      history.replaceState(null, '', linkTo(stream));
+  };
   return (
-    <dialog ref={dialog} class="message" aria-labelledby="whole-name" {...{ closedby: 'any' }} onClose={onClose}>
+    <dialog
+      ref={dialog}
+      onClickCapture={leave}
+      class="message"
+      aria-labelledby="whole-name"
+      {...{ closedby: 'any' }}
+      onClose={onClose}
+    >
       <div class="panel-head">
         <h3 id="whole-name">{w.messageOf(format.value.count(id))}</h3>
         <button type="button" onClick={() => dialog.current?.close()}>

@@ -1,6 +1,5 @@
 /** The buttons that retry or cancel jobs. Their rows come and go, so the question and the progress are shown apart from them. */
 import { signal } from '@preact/signals';
-import { useEffect } from 'preact/hooks';
 import type { JobState } from '../../client/index.ts';
 import type { JobCount, Relatives } from '../../client/wire.ts';
 import { may } from '../access.ts';
@@ -10,6 +9,7 @@ import { actionCount } from '../consumers/actions.tsx';
 import { oneLine } from '../messages/rowWindow.ts';
 import { isReadOnly } from '../mounted.ts';
 import { format } from '../preferences.ts';
+import { useDismissal } from '../useDismissal.ts';
 import { countOf, type Filter } from './calls.ts';
 import { countRelatives, stepOf } from './changes.ts';
 import { cut } from './jobs.ts';
@@ -132,7 +132,7 @@ function dismiss(): void {
 
 /** A page with such buttons needs one of these. */
 export function JobOperation() {
-  useEffect(() => dismiss, []);
+  useDismissal(dismiss);
   const operation = current.value;
   const isShown = operation && operation.phase !== 'asking';
   return (

@@ -1,6 +1,5 @@
 /** The button that deletes a queue, with its question and its progress. */
 import { signal } from '@preact/signals';
-import { useEffect } from 'preact/hooks';
 import { deleteQueue, type LogError, type QueueContents } from '../../client/index.ts';
 import type { Relatives } from '../../client/wire.ts';
 import { may } from '../access.ts';
@@ -9,6 +8,7 @@ import { Confirm } from '../confirm.tsx';
 import { log } from '../log.ts';
 import { isReadOnly } from '../mounted.ts';
 import { format, wordsOf } from '../preferences.ts';
+import { useDismissal } from '../useDismissal.ts';
 import { dictionary } from '../words.ts';
 import { describeRelatives, warnOfLeaving } from './actions.tsx';
 import { countRelatives } from './changes.ts';
@@ -103,7 +103,7 @@ export function DeleteButton({ queue, hasBegun }: { readonly queue: string; read
 
 /** A page with that button needs one of these. It stays when the queue and its button are gone. */
 export function QueueDeletion() {
-  useEffect(() => dismiss, []);
+  useDismissal(dismiss);
   const deletion = current.value;
   const isShown = deletion && deletion.phase !== 'asking';
   return (

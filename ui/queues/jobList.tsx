@@ -13,6 +13,7 @@ import { PageButton, Progress } from '../consumers/parts.tsx';
 import { format } from '../preferences.ts';
 import { Table } from '../table.tsx';
 import { usePaced } from '../usePaced.ts';
+import { useRemembered } from '../useRemembered.ts';
 import { JobButtons } from './actions.tsx';
 import { listLink } from './address.ts';
 import { countOf, type ListedJob, pageOf } from './calls.ts';
@@ -157,7 +158,7 @@ function Toolbar({
 
 function List({ queue, state, tenant }: ListProps) {
   const w = words.value;
-  const [cursors, setCursors] = useState<readonly string[]>([]);
+  const [cursors, setCursors] = useRemembered<readonly string[]>(`${state} jobs`, []);
   const from = cursors.at(-1) ?? '';
   const read = usePaced((signal) => pageOf(queue, { state, tenant }, from, pageSize, signal), 1_500, [from]);
   const { jobs = [], cursor: next } = read.value ?? {};

@@ -19,6 +19,7 @@ import { spanOf, Text, words } from '../queues/parts.tsx';
 import { timeoutMs } from '../queues/streams.ts';
 import { Table } from '../table.tsx';
 import { usePolled } from '../usePolled.ts';
+import { useRemembered } from '../useRemembered.ts';
 import { LastRun, type Runs, runsOf } from './lastRun.tsx';
 import { ownerOf, runBodyOf, type Schedule, schedulesIn } from './runs.ts';
 
@@ -27,11 +28,13 @@ const pollMs = 2_000;
 /** A node with millions of timers may have to search them all. */
 const listTimeoutMs = 30_000;
 
+type Place = Pick<Schedule, 'stream' | 'timer'>;
+
 /** Asks for one more than a page, to know whether more follow. */
 async function pageOf(
   prefix: string,
   contains: string,
-  last: Schedule | undefined,
+  last: Place | undefined,
   signal: AbortSignal,
 ): Promise<Schedule[]> {
   const after = last && { after: last.stream, after_timer: last.timer };
@@ -43,9 +46,9 @@ async function pageOf(
 export function Schedules({ prefix = '' }: { readonly prefix?: string }) {
   const w = words.value;
   /** The last schedule of each earlier page. */
-  const [ends, setEnds] = useState<readonly Schedule[]>([]);
+  const [ends, setEnds] = useRemembered<readonly Place[]>('schedules', []);
   /** It is undefined until the user searches. From then on, the box stays even if the list is empty. */
-  const [text, setText] = useState<string>();
+  const [text, setText] = useRemembered<string | undefined>('schedule search', undefined);
   const search = (typed: string): void => {
     setText(typed.trim());
     setEnds([]);
@@ -59,6 +62,8 @@ export function Schedules({ prefix = '' }: { readonly prefix?: string }) {
   if (schedules.length === 0 && ends.length === 0 && text === undefined && !read.error)
     return prefix ? null : <HowToStart />;
   const last = read.value.length > pageRows && schedules.at(-1);
+  const isTurning = last && last.stream === ends.at(-1)?.stream && last.timer === ends.at(-1)?.timer;
+  const next = last && !isTurning && [...ends, { stream: last.stream, timer: last.timer }];
   return (
     <section class="panel schedules" aria-label={w.schedules}>
       <div class="panel-head">
@@ -68,6 +73,7 @@ export function Schedules({ prefix = '' }: { readonly prefix?: string }) {
           aria-label={w.findSchedule}
           placeholder={w.findSchedule}
           maxLength={255}
+          defaultValue={text}
           onInput={({ currentTarget }) => search(currentTarget.value)}
         />
       </div>
@@ -83,7 +89,7 @@ export function Schedules({ prefix = '' }: { readonly prefix?: string }) {
       {(last || ends.length > 0) && (
         <div class="panel-head paging">
           <PageButton label={w.previous} to={ends.length > 0 && ends.slice(0, -1)} onTurn={setEnds} />
-          <PageButton label={w.next} to={last && last !== ends.at(-1) && [...ends, last]} onTurn={setEnds} />
+          <PageButton label={w.next} to={next} onTurn={setEnds} />
         </div>
       )}
     </section>

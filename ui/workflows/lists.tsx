@@ -1,5 +1,4 @@
 /** The lists: workflows, their failed instances, and the instances of one workflow. */
-import { useState } from 'preact/hooks';
 import { workflowNameError } from '../../client/workflows/inspection.ts';
 import { may, readablePrefixes } from '../access.ts';
 import { useList } from '../api.ts';
@@ -8,6 +7,7 @@ import { PageButton, Progress } from '../consumers/parts.tsx';
 import { format } from '../preferences.ts';
 import { Table } from '../table.tsx';
 import { usePolled } from '../usePolled.ts';
+import { useRemembered } from '../useRemembered.ts';
 import { Buttons, Helpers, repairCount, Status, slowMs, words } from './parts.tsx';
 import { type Glance, type InstancePage, maxRows, readInstances } from './reading.ts';
 import { stateText, tasksOf, textOf } from './steps.ts';
@@ -165,7 +165,7 @@ export function OneWorkflow({ name }: { readonly name: string }) {
 function Instances({ name, prefix }: { readonly name: string; readonly prefix: string }) {
   const w = words.value;
   /** `ends` has the last stream of each earlier page. */
-  const [{ contains, ends }, setPlace] = useState({ contains: '', ends: [] as readonly string[] });
+  const [{ contains, ends }, setPlace] = useRemembered('instances', { contains: '', ends: [] as readonly string[] });
   const after = ends.at(-1) ?? '';
   const read = usePolled<InstancePage>(
     (signal, before) => readInstances(name, { prefix, contains, after }, signal, before),
@@ -187,6 +187,7 @@ function Instances({ name, prefix }: { readonly name: string; readonly prefix: s
           aria-label={w.searchById}
           placeholder={w.searchById}
           maxLength={150}
+          defaultValue={contains}
           onInput={({ currentTarget }) => setPlace({ contains: currentTarget.value.trim(), ends: [] })}
         />
       </div>

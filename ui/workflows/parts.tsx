@@ -1,6 +1,5 @@
 /** What the Workflows pages share: an instance's status, its buttons, and the links to the streams and groups behind it. */
 import { computed, signal } from '@preact/signals';
-import { useEffect } from 'preact/hooks';
 import { may } from '../access.ts';
 import { onFirstClick } from '../clicks.ts';
 import { Confirm } from '../confirm.tsx';
@@ -8,6 +7,7 @@ import { words as groupWords, StreamLink } from '../consumers/parts.tsx';
 import { oneLine } from '../messages/rowWindow.ts';
 import { isReadOnly } from '../mounted.ts';
 import { wordsOf } from '../preferences.ts';
+import { useDismissal } from '../useDismissal.ts';
 import { type Glance, repair } from './reading.ts';
 import { hasEnded, standingOf } from './steps.ts';
 import { workflowWords } from './words.ts';
@@ -86,13 +86,10 @@ export function Buttons({ hasFailed, ...target }: Target & { readonly hasFailed:
 export function Outcome() {
   const w = words.value;
   const target = asked.value;
-  useEffect(
-    () => () => {
-      outcome.value = null;
-      asked.value = null;
-    },
-    [],
-  );
+  useDismissal(() => {
+    outcome.value = null;
+    asked.value = null;
+  });
   return (
     <>
       <p role="status" class={outcome.value ? `banner outcome ${outcome.value.tone}` : 'unseen'}>

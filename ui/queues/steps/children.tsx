@@ -51,7 +51,7 @@ export function Children({ call, isFinal }: { readonly call: Call; readonly isFi
   const w = words.value;
   const { queue } = call;
   const sorted = childStates.flatMap((state) => childrenIn(call, state));
-  const { shown, pager } = usePaged(sorted, pageSize, 'start', '');
+  const { shown, pager } = usePaged(`children ${call.children[0]?.id}`, sorted, pageSize, 'start', '');
   const dead = sorted.filter((child) => outcomeOfChild(child)?.error?.name === 'JobDead');
   const ids = dead.slice(0, maxRetried).map(({ id }) => id);
   return (

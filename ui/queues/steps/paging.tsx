@@ -1,7 +1,7 @@
 /** Shows a part of a long list. A job can have 25,000 steps, and a step over 10,000 children. */
 import type { ComponentChildren } from 'preact';
-import { useState } from 'preact/hooks';
 import { format } from '../../preferences.ts';
+import { useRemembered } from '../../useRemembered.ts';
 import { words } from '../parts.tsx';
 
 interface Paged<T> {
@@ -11,10 +11,16 @@ interface Paged<T> {
 }
 
 /** At the end of the list, it stays there as the list grows. It returns to its first place when `filter` changes. */
-export function usePaged<T>(all: readonly T[], size: number, opening: 'start' | 'end', filter: string): Paged<T> {
+export function usePaged<T>(
+  name: string,
+  all: readonly T[],
+  size: number,
+  opening: 'start' | 'end',
+  filter: string,
+): Paged<T> {
   const w = words.value;
   const { count } = format.value;
-  const [chosen, choose] = useState<{ readonly filter: string; readonly start: number }>();
+  const [chosen, choose] = useRemembered<{ readonly filter: string; readonly start: number } | null>(name, null);
   const lastStart = Math.max(0, all.length - size);
   const wanted = chosen?.filter === filter ? chosen.start : opening === 'start' ? 0 : lastStart;
   const start = Math.min(wanted, lastStart);

@@ -3,6 +3,7 @@ import { useState } from 'preact/hooks';
 import { LongText } from '../../longText.tsx';
 import { format } from '../../preferences.ts';
 import { Count } from '../../table.tsx';
+import { useRemembered } from '../../useRemembered.ts';
 import type { ShownJob } from '../jobs.ts';
 import { lengthOf, ShortValue, Text, Value, words } from '../parts.tsx';
 import { titleOf } from '../tries.ts';
@@ -29,7 +30,7 @@ export function StepTimeLine({ job, steps }: { readonly job: ShownJob; readonly 
   const [state, setState] = useState('');
   const hasEnded = job.state === 'done' || job.state === 'cancelled';
   const matching = steps.filter((step) => step.name.includes(text) && (state === '' || step.state === state));
-  const { shown, pager } = usePaged(matching, pageSize, 'end', `${state} ${text}`);
+  const { shown, pager } = usePaged('steps', matching, pageSize, 'end', `${state} ${text}`);
   return (
     <section class="panel job-steps" aria-label={w.steps}>
       <div class="panel-head">
@@ -100,10 +101,10 @@ const inPercent = ({ x, width }: Extent) => ({ x: `${x}%`, width: `${width}%` })
 
 function Row({ step, state, endsAt, bar, shortened }: RowProps) {
   // A closed row does not format its result, which can have a megabyte.
-  const [isOpen, setOpen] = useState(false);
+  const [isOpen, setOpen] = useRemembered(`step ${step.name}`, false);
   return (
     <li>
-      <details onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
+      <details open={isOpen} onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
         <summary>
           <span class="step-name">
             <span class={tones[state]} role="img" aria-label={words.value[`step_${state}`]}>
