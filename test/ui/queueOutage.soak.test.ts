@@ -42,6 +42,11 @@ async function getThrough({ log, cluster, open }: QueuesWorld, language: 'en' | 
   await page.getByLabel(w.jobId).fill('bill-45');
   await page.locator('.job-search').getByRole('link', { name: 'bill-45' }).waitFor();
 
+  await page.locator('.find input').fill('bill-45');
+  await page.keyboard.press('Enter');
+  await page.locator('.job-state', { hasText: w.is_dead }).waitFor();
+  await page.goBack();
+
   await page.locator('.examples a').first().click();
   await page.locator('.job-tries', { hasText: /biller.*at chargeCard.*<img src=x/s }).waitFor();
   assert.is(await page.locator('main img').count(), 0);

@@ -3,8 +3,9 @@ import { useEffect, useMemo } from 'preact/hooks';
 import type { ListedStream } from '../../client/index.ts';
 import type { RouteQuery } from '../../client/wire.ts';
 import { place } from '../address.ts';
-import { listStreams } from '../api.ts';
+import { call, listStreams } from '../api.ts';
 import { listWorkers, OwnerLink, useWorkers, withoutHelpers } from '../consumers/helpers.tsx';
+import type { Worker } from '../consumers/kinds.ts';
 import { itemsNamed, pageOf, streamsFor } from '../consumers/owners.ts';
 import { words as consumerWords, Progress as Loading, StreamLink } from '../consumers/parts.tsx';
 import { format, wordsOf } from '../preferences.ts';
@@ -36,18 +37,25 @@ async function streamsNamed(text: string, prefixes: readonly string[], signal: A
     const first = await list({ prefix: name, limit: 1 }).catch(() => []); // The text may be too long for a name.
     streams.push(...first.filter(({ stream }) => stream === name));
   }
-  return { workers, streams, isCut };
+  return { workers, streams, isCut, cleanedUp: await findCleanedUp(workers, text, signal) };
+}
+
+/** The former streams of the dead jobs with this id, which outlive them. */
+async function findCleanedUp(workers: readonly Worker[], id: string, signal: AbortSignal): Promise<string[]> {
+  const names: string[] = [];
+  for (const queue of workers.filter(({ kind, main }) => kind === 'queue' && main.dead > 0)) {
+    const input = { params: { name: queue.name }, query: { id }, signal };
+    const job = await call('GET /v1/queues/:name/job', input).catch(() => undefined); // Most queues have no such job.
+    if (job?.cleaned_up) names.push(...streamsFor([queue], id));
+  }
+  return names;
 }
 
 export function FoundNames({ text, prefixes }: { readonly text: string; readonly prefixes: readonly string[] }) {
   const [w, f] = [{ ...consumerWords.value, ...wordsOf(messageWords) }, format.value];
   const read = usePolled((signal) => streamsNamed(text, prefixes, signal));
-  const { workers = [], streams = [], isCut } = read.value ?? {};
-  const { items, only } = itemsNamed(
-    workers,
-    streams.map(({ stream }) => stream),
-    text,
-  );
+  const { workers = [], streams = [], isCut, cleanedUp = [] } = read.value ?? {};
+  const { items, only } = itemsNamed(workers, [...streams.map(({ stream }) => stream), ...cleanedUp], text);
   // Only the header's search goes straight to its one result. The page's own search always shows the list.
   const target = only && soughtIn(place.value) === text ? pageOf(only) : undefined;
   useEffect(() => {
