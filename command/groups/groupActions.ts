@@ -1,7 +1,7 @@
 /** The part of `distributed-log group NAME` that pauses and resumes, ends back-offs, and replays, discards or deletes dead letters. */
 
 import { parseOffset } from '../../database/schema/envelopes.ts';
-import { streamsOf } from '../../database/schema/jobNames.ts';
+import { keyOf, streamsOf } from '../../database/schema/jobNames.ts';
 import { nameError } from '../../database/schema/limits.ts';
 import type { Arguments } from '../shared/arguments.ts';
 import { called } from '../shared/called.ts';
@@ -50,8 +50,12 @@ export function planAction(name: string, action: Action, given: Arguments): (con
       context.warn(
         `The group ${name} has ${counted(dead, 'dead letter')}. ${which} will be discarded, and can never be replayed.\n`,
       );
-      if (streams === streamsOf(name) && stream === undefined)
-        await warnOfRelatives(name, [{ state: 'dead' }], context);
+      if (streams === streamsOf(name))
+        await warnOfRelatives(
+          name,
+          [{ state: 'dead', ...(stream !== undefined && { ids: [keyOf(stream)] }) }],
+          context,
+        );
       await confirm(false, context);
     }
     const letters = await group[action]({ ...options, timeoutMs: await timeForLetters(name, context) });

@@ -93,7 +93,9 @@ export function Outcome() {
       {props && (
         <Confirm
           ask={`${w[props.action]}: ${props.about}`}
-          will={[props.action === 'replay' ? w.replayWill : w.discardWill]}
+          will={
+            props.action === 'replay' ? [w.replayWill] : [w.discardWill, ...(props.isQueue ? [w.discardJobsWill] : [])]
+          }
           onConfirm={() => act(props)}
           onClose={() => (asked.value = null)}
         />

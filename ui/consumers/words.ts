@@ -81,6 +81,8 @@ export const consumerWords = dictionary(
     discardDone: 'Letters discarded:',
     replayWill: 'The group’s workers will run these jobs again. This cannot be undone.',
     discardWill: 'The group will never run these jobs. This cannot be undone.',
+    discardJobsWill:
+      'It also cancels the jobs that they have called, and fails their parents’ calls. The queue’s page counts those.',
     actionFailed: 'The node did not confirm that. Check the list, and try again.',
     needsRight: (grant: string) => `The buttons need a token with the right ${grant}.`,
     filter: 'Stream, error or value',
@@ -179,6 +181,8 @@ export const consumerWords = dictionary(
     discardDone: 'Mensajes descartados:',
     replayWill: 'Los trabajadores del grupo repetirán estos trabajos. No se puede deshacer.',
     discardWill: 'El grupo nunca ejecutará estos trabajos. No se puede deshacer.',
+    discardJobsWill:
+      'También cancela los trabajos que han llamado y hace fallar las llamadas de sus padres. La página de la cola los cuenta.',
     actionFailed: 'El nodo no lo ha confirmado. Revisa la lista e inténtalo de nuevo.',
     needsRight: (grant: string) => `Los botones necesitan un token con el permiso ${grant}.`,
     filter: 'Flujo, error o valor',
