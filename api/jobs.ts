@@ -52,22 +52,32 @@ export const recordToFind = (queue: string, id: string): string => streamOf(queu
 export const soughtId = sought('The id of the job.');
 const soughtIds = (maxItems: number) => field.list('The ids of the jobs.', soughtId, { maxItems });
 
-const soughtError = sought('Only the retrying and dead jobs whose `error` contains this text. It is case-sensitive.');
+const errorFilters = {
+  error: field.optional(
+    sought('Only the retrying and dead jobs whose `error` contains this text. It is case-sensitive.'),
+  ),
+  error_kind: field.optional(
+    sought('Only the retrying and dead jobs whose `error` is of this kind, as `by_error` returns it.'),
+  ),
+};
 
 const nextCursor = shape.nullable(
   shape.text('Repeat the call with this `cursor` and the same filters, until it is null.'),
 );
-export const errorCount = shape.object('The jobs with one error.', {
-  error: shape.text('The error of their last failure.'),
+export const errorCount = shape.object('The jobs with one kind of error.', {
+  kind: shape.text(
+    'The error of their last failure, with `*` for each word that has a digit or an @, except an HTTP status.',
+  ),
+  error: shape.text('The error of one of them.'),
   count: shape.integer('The number of jobs.'),
-  id: shape.text('The id of one of them.'),
+  id: shape.text('The id of that job.'),
 });
 const jobCount = shape.named(
   'JobCount',
   shape.object('The result of one step.', {
     count: shape.integer('The number of jobs that this step has changed or counted.'),
     counts: shape.optional(shape.object('With `by_state`, the counted jobs in each state.', countByState)),
-    errors: shape.optional(shape.list('With `by_error`, the different errors of the counted jobs.', errorCount)),
+    errors: shape.optional(shape.list('With `by_error`, the kinds of errors of the counted jobs.', errorCount)),
     cursor: nextCursor,
   }),
 );
@@ -231,7 +241,7 @@ export const listJobs = call({
   query: {
     state: field.optional(shape.about('Return only the jobs in this state.', jobState)),
     tenant: field.optional(shape.about('Return only the jobs of this tenant.', jobTenant)),
-    error: field.optional(soughtError),
+    ...errorFilters,
     id: field.optional(
       field.text('With the state `dead`, return only the job with this id.', {
         maxBytes: maxSoughtBytes,
@@ -268,14 +278,16 @@ export const countJobs = call({
   query: {
     state: field.optional(shape.about('Count only the jobs in this state.', jobState)),
     tenant: field.optional(shape.about('Count only the jobs of this tenant.', jobTenant)),
-    error: field.optional(soughtError),
-    by_error: field.optional(field.flag('With `true`, also return the count of each error.'), false),
+    ...errorFilters,
+    by_error: field.optional(field.flag('With `true`, also return the count of each kind of error.'), false),
     by_state: field.optional(field.flag('With `true`, also return the count of each state.'), false),
     cursor: field.optional(sought('The cursor of the previous step.')),
     ...readQuery,
   },
   needsForInput: ({ params, query }) =>
-    includesDead(query) && (query.by_error || query.error) ? [`read=${deadLettersOf(params.name)}`] : [],
+    includesDead(query) && (query.by_error || query.error || query.error_kind)
+      ? [`read=${deadLettersOf(params.name)}`]
+      : [],
   answers: [jsonAnswer(200, 'One step.', jobCount, 'Lamport-Time')],
   examples: [{ path: `${mails}/count?state=waiting&tenant=acme`, status: 200, answer: { count: 0, cursor: null } }],
 });
@@ -286,15 +298,15 @@ export const countJobs = call({
 export const filterFieldsFor = (action: ActionRequest['action']) => ({
   state: field.optional(field.oneOf('The state of the jobs.', choicesFor(action))),
   tenant: field.optional(sought('Whose jobs they are.')),
-  error: field.optional(soughtError),
+  ...errorFilters,
   ids: field.optional(soughtIds(maxJobsInStep)),
 });
 
 const filterFor = (action: ActionRequest['action']) =>
   field.object(
-    'Which jobs the call is about. A job must match all of `state`, `tenant`, `error` and `ids` that are given.',
+    'Which jobs the call is about. A job must match all filters that are given.',
     { ...filterFieldsFor(action), cursor: field.nullish(sought('The cursor from the previous step.')) },
-    atLeastOne('state', 'tenant', 'error', 'ids'),
+    atLeastOne('state', 'tenant', 'error', 'error_kind', 'ids'),
   );
 
 const inSteps =

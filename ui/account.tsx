@@ -25,7 +25,7 @@ const accountWords = dictionary(
     readOnly: 'Read-only',
     noLog: 'The application cannot reach its log, or its token was refused. Reload the page to see which.',
     noUpgrades:
-      "No live updates: the WebSocket does not get through. The application needs server.on('upgrade', handler), any proxy must pass upgrades on, and all processes need the same token.",
+      "No live updates: the WebSocket does not get through. The application needs server.on('upgrade', handler), and noServer for its own WebSocketServer. Any proxy must pass upgrades on, and all processes need the same token.",
   },
   {
     signOut: 'Cerrar sesión',
@@ -35,7 +35,7 @@ const accountWords = dictionary(
     readOnly: 'Solo lectura',
     noLog: 'La aplicación no llega a su registro, o su token fue rechazado. Recarga la página para ver la causa.',
     noUpgrades:
-      "No hay datos en vivo: el WebSocket no llega. La aplicación necesita server.on('upgrade', handler), los proxies deben dejarlo pasar y todos los procesos necesitan el mismo token.",
+      "No hay datos en vivo: el WebSocket no llega. La aplicación necesita server.on('upgrade', handler), y noServer en su propio WebSocketServer. Los proxies deben dejarlo pasar y todos los procesos necesitan el mismo token.",
   },
 );
 

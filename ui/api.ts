@@ -4,7 +4,7 @@ import { buildRequest } from '../client/connection/routes.ts';
 import type { ListedStream } from '../client/index.ts';
 import { parseJson } from '../client/stored.ts';
 import type { Route, RouteAnswer, RouteInput, RouteLine, StreamsLine } from '../client/wire.ts';
-import { checkSession } from './access.ts';
+import { checkSession, mount } from './access.ts';
 import { basePath } from './basePath.ts';
 import { type Polled, usePolled } from './usePolled.ts';
 
@@ -15,8 +15,11 @@ export const fetchInSession: typeof fetch = async (url, options) => {
   // Looking at a stream is not using it, so it does not restart the stream's time to live.
   if (asked.searchParams.has('envelope')) asked.searchParams.set('touch', 'false');
   const response = await fetch(asked, options);
+  // A login before the node may answer with a page of its own, whose status must not pass for the call's success.
+  const isLoginPage = response.redirected || (mount.value && response.headers.get('content-type')?.includes('html'));
   // The token may have been withdrawn, or its rights may have changed.
-  if (response.status === 401 || response.status === 403) void checkSession();
+  if (isLoginPage || response.status === 401 || response.status === 403) void checkSession();
+  if (isLoginPage) return Response.json({ error: 'The login has ended', code: 'TOKEN_REQUIRED' }, { status: 401 });
   return response;
 };
 

@@ -20,6 +20,7 @@ import {
   tenantOf,
 } from '../../database/reading/jobState.ts';
 import type { StreamMessage } from '../../database/reading/reading.ts';
+import { kindOfError } from '../../database/schema/errorKinds.ts';
 import { keyOf, noJobs, prefixOf, type ShownState, storedStateOf } from '../../database/schema/jobNames.ts';
 import type { StreamRow } from '../../database/schema/rows.ts';
 import { nextAfter, rangeBelow } from '../../database/table/streams/streamMap.ts';
@@ -31,7 +32,7 @@ import { type Input, JsonText, route } from '../routing/route.ts';
 import { SkippingReader } from '../streams/reader.ts';
 import { type Queue, readyQueue } from './calls.ts';
 import { errorOfDead, type FoundDeadJob, findDeadJob, findLettersByPrefix, idsOf } from './deadJobs.ts';
-import { matchesError } from './filter.ts';
+import { errorFilterOf, matchesError } from './filter.ts';
 import { deadJobJson, jobJson } from './jobJson.ts';
 import {
   type Cursor,
@@ -68,10 +69,10 @@ interface PageStart {
 
 export const listJobs = route(api.listJobs, async (input) => {
   const { edge, ctx, turn, params, query } = input;
-  const { state, tenant, error, id, id_prefix: idPrefix, limit } = query;
+  const { state, tenant, id, id_prefix: idPrefix, limit } = query;
   if ((id ?? idPrefix) !== undefined && state !== 'dead')
     throw invalid('a search by id needs state=dead; for any other job, use /job');
-  const listing: Listing = { queue: params.name, state, tenant, error, id, idPrefix, limit };
+  const listing: Listing = { queue: params.name, state, tenant, error: errorFilterOf(query), id, idPrefix, limit };
   const { streams, queue, cursor } = await pageStartOf(input, listing);
   const page = await (isAmongRecords(cursor)
     ? recordPage(turn, streams, queue, listing, cursor)
@@ -84,8 +85,8 @@ export const listJobs = route(api.listJobs, async (input) => {
 /** The table has no counts by tenant or error, so this goes through the same pages as a listing. It reads only the dead jobs from disk. */
 export const countJobs = route(api.countJobs, async (input) => {
   const { edge, ctx, params, query } = input;
-  const { state, tenant, error } = query;
-  const listing: Listing = { queue: params.name, state, tenant, error, limit: Infinity };
+  const { state, tenant } = query;
+  const listing: Listing = { queue: params.name, state, tenant, error: errorFilterOf(query), limit: Infinity };
   const { streams, queue, cursor } = await pageStartOf(input, listing);
   const page = isAmongRecords(cursor)
     ? chooseRecords(queue, listing, cursor)
@@ -108,9 +109,14 @@ function countByError({ group }: Queue, page: LetterPage | { records: JobRow[] }
     'dead' in page
       ? page.dead.map(({ listed }) => ({ id: listed.id, error: errorOfDead(listed) }))
       : page.records.map((record) => ({ id: keyOf(record.name), error: errorOf(group, record) }));
-  return [...Map.groupBy(jobs, ({ error }) => error)].flatMap(([error, [first, ...others]]) =>
-    error === undefined || !first ? [] : { error, count: 1 + others.length, id: first.id },
-  );
+  const counts = new Map<string, TypeOf<typeof api.errorCount>>();
+  for (const { id, error } of jobs) {
+    if (error === undefined) continue;
+    const kind = kindOfError(error);
+    const before = counts.get(kind) ?? { kind, error, count: 0, id };
+    counts.set(kind, { ...before, count: before.count + 1 });
+  }
+  return [...counts.values()];
 }
 
 async function pageStartOf(

@@ -7,6 +7,7 @@ import { prefixOf } from '../../database/schema/jobNames.ts';
 import type { Lamport } from '../../protocol/epoch.ts';
 import { objectIn } from '../../protocol/formats/json.ts';
 import { asRecord } from '../../protocol/unknown.ts';
+import type { ErrorFilter } from './filter.ts';
 
 /** The dead letters after an offset. A listing ends at `upTo`, so that it does not chase jobs that are retried and die again. */
 export interface LetterRange {
@@ -26,7 +27,7 @@ export interface Listing {
   readonly queue: string;
   readonly state: ShownState | undefined;
   readonly tenant: string | undefined;
-  readonly error: string | undefined;
+  readonly error: ErrorFilter | null;
   /** These two are only for dead jobs. */
   readonly id?: string | undefined;
   readonly idPrefix?: string | undefined;
@@ -58,5 +59,5 @@ function isCursorOf(listing: Listing, cursor: unknown): cursor is Cursor {
 
 export function cursorText({ queue, state, tenant, error }: Listing, place: Cursor): string {
   const cursor = isAmongRecords(place) ? { after: place.after, began: place.began } : place;
-  return Buffer.from(JSON.stringify({ queue, state, tenant, error, cursor })).toString('base64url');
+  return Buffer.from(JSON.stringify({ queue, state, tenant, error: error ?? undefined, cursor })).toString('base64url');
 }

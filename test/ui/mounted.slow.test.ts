@@ -76,6 +76,11 @@ test('works behind a proxy for its own origin alone, has a read-only mode, and e
       })`;
       assert.is(await other.evaluate(opening), 'error');
 
+      await page.goto(`${app.url}/dashboard#queues/mail`);
+      await page.route('**/pause*', (route) => route.fulfill({ contentType: 'text/html', body: 'Log in' }));
+      await page.getByRole('button', { name: 'Pause' }).first().click();
+      await page.locator('.outcome.bad').getByText('The login has ended').waitFor();
+
       await using viewer = await behindProxy(dashboard(log, { basePath, readOnly: true }));
       for (const [place, text] of Object.entries({
         overview: 'from the application',

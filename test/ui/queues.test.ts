@@ -1,6 +1,7 @@
 /** The logic of the pages of queues and schedules. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { kindOfError } from '../../database/schema/errorKinds.ts';
 import { queueLink } from '../../ui/consumers/kinds.ts';
 import { filterIn, listLink, placeIn } from '../../ui/queues/address.ts';
 import { firstFailingStep, groupFailures } from '../../ui/queues/failures.ts';
@@ -78,8 +79,9 @@ Jobs('is said to be paused during its back-off', () => {
   assert.is(reasonOfJob({ state: 'retrying', waits_for: 'pause' }, { group, seesGroup: true }).kind, 'queuePaused');
 });
 
-Jobs('is grouped with those whose errors differ only in an id or an address, by a text that chooses them', () => {
-  const counted = (...errors: string[]) => errors.map((error) => ({ error, id: error, count: 2 }));
+Jobs('is grouped with those whose errors differ only in an id or an address', () => {
+  const counted = (...errors: string[]) =>
+    errors.map((error) => ({ kind: kindOfError(error), error, id: error, count: 2 }));
   const dead = counted(
     '404 for order 1',
     '503 for order 417',
@@ -95,14 +97,14 @@ Jobs('is grouped with those whose errors differ only in an id or an address, by 
     message,
   }));
   assert.equal(
-    groupFailures({ dead, retrying }, recent).map(({ text, counts }) => [text, counts.dead, counts.retrying]),
+    groupFailures({ dead, retrying }, recent).map(({ kind, counts }) => [kind, counts.dead, counts.retrying]),
     [
-      ['503 for order', 4, 2],
-      ['404 for order', 2, 0],
-      ['is down', 2, 0],
-      ['17', 4, 0],
-      ['is full', 0, 2],
-      ['times', 0, 0],
+      ['503 for order *', 4, 2],
+      ['404 for order *', 2, 0],
+      ['the mail server for * is down', 2, 0],
+      ['*', 2, 0],
+      ['the mail server for * is full', 0, 2],
+      ['lost * times', 0, 0],
     ],
   );
 });

@@ -119,7 +119,7 @@ export function JobButtons({ only, ...order }: Omit<Order, 'verb'> & { readonly 
             title={missing && w.needsRight(missing)}
             onClick={onFirstClick(() => begin({ ...order, verb }))}
           >
-            {w[`${verb}${filter.error ? 'These' : filter.id === undefined ? 'All' : 'One'}`]}
+            {w[`${verb}${filter.errorKind ? 'These' : filter.id === undefined ? 'All' : 'One'}`]}
           </button>
         ))}
     </span>
@@ -155,13 +155,13 @@ export function describeRelatives({ descendants, parents }: Relatives): string[]
   ].filter((line) => line !== false);
 }
 
-function Question({ queue, verb, filter: { state, tenant, error, id, ids }, total, relatives }: Operation) {
+function Question({ queue, verb, filter: { state, tenant, errorKind, id, ids }, total, relatives }: Operation) {
   const w = words.value;
   const isOpenEnded = id === undefined && !ids;
   const scope = [
     `${w.queue}: ${queue}.`,
     `${w.state}: ${w[`is_${state}`]}.`,
-    error ? w.errorContains(oneLine(error)) : '',
+    errorKind ? w.errorIsLike(oneLine(errorKind)) : '',
     tenant ? `${w.tenant}: ${oneLine(tenant)}.` : isOpenEnded ? `${w.allTenants}.` : '',
   ];
   const jobs = id === undefined ? w.someJobs(total, format.value.count(total)) : w.theJob(oneLine(cut(id, 255)));

@@ -19,8 +19,7 @@ export type ListedJob = AnswerOf<typeof getJob>;
 export interface Filter {
   readonly state: JobState;
   readonly tenant?: string;
-  /** A text that the job's error contains. */
-  readonly error?: string;
+  readonly errorKind?: string;
   readonly id?: string;
   /** Chosen jobs, instead of all that match. */
   readonly ids?: readonly string[];
@@ -50,13 +49,17 @@ async function countInSteps(
 }
 
 /** With a tenant or an error, the node goes through all jobs in the state. */
-export async function countOf(queue: string, { state, tenant, error }: Filter, signal: AbortSignal): Promise<number> {
-  if (!tenant && !error) return (await countsOf(queue, signal))[state];
-  const steps = await countInSteps(queue, { state, tenant: tenant || undefined, error }, signal);
+export async function countOf(
+  queue: string,
+  { state, tenant, errorKind }: Filter,
+  signal: AbortSignal,
+): Promise<number> {
+  if (!tenant && !errorKind) return (await countsOf(queue, signal))[state];
+  const steps = await countInSteps(queue, { state, tenant: tenant || undefined, error_kind: errorKind }, signal);
   return steps.reduce((sum, { count }) => sum + count, 0);
 }
 
-/** The errors of all jobs in the state. One error can be listed several times. */
+/** The errors of all jobs in the state. One kind can be listed several times. */
 export const countErrors = async (queue: string, state: JobState, signal: AbortSignal): Promise<ErrorCount[]> =>
   (await countInSteps(queue, { state, by_error: true }, signal)).flatMap(({ errors = [] }) => errors);
 

@@ -11,10 +11,10 @@ import type { Filter } from './calls.ts';
 
 const source = sourceOf<StreamSource>(log);
 
-const bodyOf = ({ state, tenant, error, id, ids }: Filter) => ({
+const bodyOf = ({ state, tenant, errorKind, id, ids }: Filter) => ({
   state,
   tenant: tenant || undefined,
-  error,
+  error_kind: errorKind,
   ids: id === undefined ? ids : [id],
 });
 

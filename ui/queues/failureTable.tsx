@@ -45,7 +45,7 @@ export function Failures({ queue, counts, recent }: Props) {
       {!!groups?.length && (
         <Table label={w.tableOf(w.failures)} texts={[w.error]} numbers={[w.jobs]}>
           {groups.map((group) => (
-            <Row key={group.text} queue={queue} group={group} />
+            <Row key={group.kind} queue={queue} group={group} />
           ))}
         </Table>
       )}
@@ -56,7 +56,7 @@ export function Failures({ queue, counts, recent }: Props) {
 function Row({ queue, group }: { readonly queue: string; readonly group: FailureGroup }) {
   const w = words.value;
   const { count, moment } = format.value;
-  const { text, counts, example, ids, newest } = group;
+  const { kind, counts, example, ids, newest } = group;
   const states = failedStates.filter((state) => counts[state] > 0);
   return (
     <tr>
@@ -64,7 +64,7 @@ function Row({ queue, group }: { readonly queue: string; readonly group: Failure
         <span class="bad">
           <Text of={newest ? titleOf(newest.name, newest.message) : example} />
         </span>
-        <small class="faint">{w.errorContains(oneLine(text))}</small>
+        {kind !== example && <small class="faint">{w.errorIsLike(oneLine(kind))}</small>}
         {newest && <small class="faint">{w.lastSeen(moment(Date.parse(newest.at)))}</small>}
         <div class="examples">
           {ids.map((id) => (
@@ -75,7 +75,7 @@ function Row({ queue, group }: { readonly queue: string; readonly group: Failure
       <td class="number">
         {states.map((state) => (
           <div key={state} class="failure-count">
-            {w[state]}: {count(counts[state])} <JobButtons queue={queue} filter={{ state, error: text }} />
+            {w[state]}: {count(counts[state])} <JobButtons queue={queue} filter={{ state, errorKind: kind }} />
           </div>
         ))}
         {states.length === 0 && '–'}

@@ -52,7 +52,7 @@ export const jobWords = dictionary(
     retryCount: (queue: string) => `Jobs retried in ${queue}`,
     cancelCount: (queue: string) => `Jobs cancelled in ${queue}`,
     discardCount: (queue: string) => `Jobs discarded in ${queue}`,
-    errorContains: (text: string) => `The error contains “${text}”.`,
+    errorIsLike: (kind: string) => `The error reads “${kind}”.`,
     endsDescendants: (count: string) =>
       `This also cancels their unfinished children and further descendants, in whatever queue: ${count}.`,
     failsParents: (count: string) => `Parent jobs whose calls will fail, which can end them: ${count}.`,
@@ -85,7 +85,7 @@ export const jobWords = dictionary(
     knownSince: (time: string) => `This node has no figures from before ${time}.`,
     failures: 'Failures',
     aboutFailures:
-      'These are the commonest errors of all dead and retrying jobs, followed by other recent ones. A job counts in every row whose text its error contains.',
+      'These are the commonest errors of all dead and retrying jobs, followed by other recent ones. A * stands for a number, an id or an address.',
     noFailures: 'This node knows of no recent failure.',
     lastSeen: (time: string) => `Last seen: ${time}`,
 
@@ -152,7 +152,7 @@ export const jobWords = dictionary(
     retryCount: (queue: string) => `Trabajos reintentados en ${queue}`,
     cancelCount: (queue: string) => `Trabajos cancelados en ${queue}`,
     discardCount: (queue: string) => `Trabajos descartados en ${queue}`,
-    errorContains: (text: string) => `El error contiene «${text}».`,
+    errorIsLike: (kind: string) => `El error dice «${kind}».`,
     endsDescendants: (count: string) =>
       `También se cancelan sus hijos y demás descendientes sin terminar, en cualquier cola: ${count}.`,
     failsParents: (count: string) => `Trabajos padre cuyas llamadas fallarán, lo que puede acabar con ellos: ${count}.`,
@@ -184,7 +184,7 @@ export const jobWords = dictionary(
     knownSince: (time: string) => `Este nodo no tiene cifras anteriores a: ${time}.`,
     failures: 'Errores',
     aboutFailures:
-      'Son los errores más comunes de todos los trabajos fallidos o en reintento, seguidos de otros recientes. Un trabajo cuenta en cada fila cuyo texto contiene su error.',
+      'Son los errores más comunes de todos los trabajos fallidos o en reintento, seguidos de otros recientes. Un * representa un número, un id o una dirección.',
     noFailures: 'Este nodo no conoce ningún error reciente.',
     lastSeen: (time: string) => `Última vez: ${time}`,
 

@@ -69,9 +69,11 @@ test('an error chooses the retrying and dead jobs that contain it, and no others
   assert.equal(await queue.ids(`limit=1&error=${encodeURIComponent('"é"')}`), ['a', 'c', 'A', 'C']);
   assert.equal(await queue.get('/count?state=dead&error=ref&by_error=true'), {
     count: 2,
-    errors: [{ error: 'refused', count: 2, id: 'B' }],
+    errors: [{ kind: 'refused', error: 'refused', count: 2, id: 'B' }],
     cursor: null,
   });
+  assert.equal(await queue.ids(`state=dead&error_kind=${encodeURIComponent('said "é" at *')}`), ['A', 'C']);
+  assert.is(await queue.act('/cancel', { state: 'dead', error_kind: 'said' }), 0);
   assert.is(errorOf(await queue.call('POST', '/cancel', { error: '' })), '400 PARAMETER_INVALID');
   assert.is(await queue.act('/cancel', { error: 'Refused' }), 0);
   assert.is(await queue.act('/cancel', { error: 'refused' }), 2);

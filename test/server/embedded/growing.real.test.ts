@@ -48,46 +48,48 @@ async function addAtSingleNode(dir: string): Promise<void> {
 
 const Growing = suite('an embedded log');
 
-Growing('becomes a single node, and then a cluster of three with its jobs and workflows, which outlives the first folder', () =>
-  withCluster({}, async (cluster) => {
-    const log = connect(urlsOf(cluster.nodes), { notice: () => {} });
-    try {
-      const dir = cluster.node(1).dataDir;
-      await fill(dir);
-      await addAtSingleNode(dir);
-      cluster.start();
-      await cluster.ready(1);
-      await hearsAll(cluster.node(1));
-      await succeeds(cluster.nodes, ['voters', '1,2,3', '--yes']);
-      await cluster.ready();
-      await cluster.kill(1, 'SIGTERM');
+Growing(
+  'becomes a single node, and then a cluster of three with its jobs and workflows, which outlives the first folder',
+  () =>
+    withCluster({}, async (cluster) => {
+      const log = connect(urlsOf(cluster.nodes), { notice: () => {} });
+      try {
+        const dir = cluster.node(1).dataDir;
+        await fill(dir);
+        await addAtSingleNode(dir);
+        cluster.start();
+        await cluster.ready(1);
+        await hearsAll(cluster.node(1));
+        await succeeds(cluster.nodes, ['voters', '1,2,3', '--yes']);
+        await cluster.ready();
+        await cluster.kill(1, 'SIGTERM');
 
-      const mails = log.queue('mails');
-      const counts = { delayed: 1, waiting: 2, running: 0, retrying: 0, parked: 0, done: 1, dead: 1, cancelled: 0 };
-      assert.equal(await mails.counts(), counts);
-      mails.work(() => 'in the cluster');
-      assert.is(await mails.job('waiting').result(), 'in the cluster');
-      const orders = workflows(log, 'orders', order, { version: '1' });
-      orders.work();
-      await orders.send('17', { type: 'pay' });
-      assert.is(await orders.result('17'), 'shipped');
+        const mails = log.queue('mails');
+        const counts = { delayed: 1, waiting: 2, running: 0, retrying: 0, parked: 0, done: 1, dead: 1, cancelled: 0 };
+        assert.equal(await mails.counts(), counts);
+        mails.work(() => 'in the cluster');
+        assert.is(await mails.job('waiting').result(), 'in the cluster');
+        const orders = workflows(log, 'orders', order, { version: '1' });
+        orders.work();
+        await orders.send('17', { type: 'pay' });
+        assert.is(await orders.result('17'), 'shipped');
 
-      const refusal = await failureOf(openLog({ dir }));
-      assert.match(`${refusal.message} ${refusal.hint}`, /has peers.*connect\(\)/);
+        const refusal = await failureOf(openLog({ dir }));
+        assert.match(`${refusal.message} ${refusal.hint}`, /has peers.*connect\(\)/);
 
-      await cluster.kill(2, 'SIGTERM');
-      for (const id of [1, 2]) {
-        const single = new NodeProcess({ PORT: `${await freePort()}`, DATA_DIR: cluster.node(id).dataDir });
-        assert.is((await single.ended).code, 1);
-        assert.match(single.stderr, `cannot run as a single node. Set NODE_ID=${id} and`);
-        cluster.start(id);
+        await cluster.kill(2, 'SIGTERM');
+        for (const id of [1, 2]) {
+          const single = new NodeProcess({ PORT: `${await freePort()}`, DATA_DIR: cluster.node(id).dataDir });
+          assert.is((await single.ended).code, 1);
+          assert.match(single.stderr, `cannot run as a single node. Set NODE_ID=${id} and`);
+          cluster.start(id);
+        }
+        await cluster.ready();
+        assert.is(await mails.job('single').result(), 'in the cluster');
+      } finally {
+        await log.close();
       }
-      await cluster.ready();
-      assert.is(await mails.job('single').result(), 'in the cluster');
-    } finally {
-      await log.close();
-    }
-  }),
+    }),
 );
 
 Growing.run();
