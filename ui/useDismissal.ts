@@ -2,7 +2,7 @@
 import { useEffect } from 'preact/hooks';
 
 /** Calls `dismiss` when the address changes, when the component goes, and just before any button outside a dialog acts. */
-export function useDismissal(dismiss: () => void): void {
+export function useDismissal(dismiss: () => void, isAsking = (): boolean => false): void {
   useEffect(() => {
     const leaving = new AbortController();
     const onClick = ({ target, detail }: MouseEvent): void => {
@@ -11,7 +11,7 @@ export function useDismissal(dismiss: () => void): void {
     };
     // A filter changes the address a moment after the typing, which must not close a question that was opened meanwhile.
     const onMove = (): void => {
-      if (!document.querySelector('dialog[open]')) dismiss();
+      if (!isAsking()) dismiss();
     };
     addEventListener('click', onClick, { capture: true, signal: leaving.signal });
     addEventListener('hashchange', onMove, { signal: leaving.signal });

@@ -39,6 +39,7 @@ const shown = ['api/', ...['actors/status.ts', 'actors/observation.ts', ...pure]
 /** Pure modules shared by the node and the dashboard, which must agree on the data that is sent. They import no server code. */
 const atBothEnds = [
   jobNames,
+  'database/schema/errorKinds.ts',
   jobWording,
   logFormats,
   stepEntries,

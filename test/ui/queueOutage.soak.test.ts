@@ -130,9 +130,9 @@ test('retries one group of failures and deletes a queue, although the leader cha
     // The retried jobs die again at once, so a repeat of the whole call would run them a third time.
     const page = await open(owner, '?lang=en#queues/bills');
     const press = (name: string) => page.getByRole('button', { name, exact: true }).click();
-    await page.getByRole('row', { name: /“was declined”.*Dead: 500/ }).waitFor();
+    await page.getByRole('row', { name: /“card \* was declined”.*Dead: 500/ }).waitFor();
     await loseLeaderDuring(page, cluster, '/retry', async () => {
-      const group = page.getByRole('row', { name: /“timeout for order”.*Dead: 2,500/ });
+      const group = page.getByRole('row', { name: /“timeout for order \*”.*Dead: 2,500/ });
       await group.getByRole('button', { name: 'Retry these' }).click();
       await see(page, 'Retry 2,500 jobs?');
       await press('Confirm');
@@ -150,7 +150,10 @@ test('retries one group of failures and deletes a queue, although the leader cha
     const { receipt } = await calls.post('/claim', { steps: true });
     await calls.post('/step', { receipt, name: 'print', job: { queue: 'letters', id: 'child', value: 1 } });
     await calls.post('/fail', { receipt, error: 'no', permanent: true });
-    await page.getByRole('row', { name: /“no”/ }).getByRole('button', { name: 'Discard these' }).click();
+    await page
+      .getByRole('row', { name: /^(Error: )?no / })
+      .getByRole('button', { name: 'Discard these' })
+      .click();
     await see(page, 'further descendants, in whatever queue: 1.');
     await press('Cancel');
     await press('Delete queue');

@@ -132,7 +132,7 @@ function dismiss(): void {
 
 /** A page with such buttons needs one of these. */
 export function JobOperation() {
-  useDismissal(dismiss);
+  useDismissal(dismiss, () => current.value?.phase === 'asking');
   const operation = current.value;
   const isShown = operation && operation.phase !== 'asking';
   return (

@@ -103,7 +103,7 @@ export function DeleteButton({ queue, hasBegun }: { readonly queue: string; read
 
 /** A page with that button needs one of these. It stays when the queue and its button are gone. */
 export function QueueDeletion() {
-  useDismissal(dismiss);
+  useDismissal(dismiss, () => current.value?.phase === 'asking');
   const deletion = current.value;
   const isShown = deletion && deletion.phase !== 'asking';
   return (

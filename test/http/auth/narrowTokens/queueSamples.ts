@@ -2,7 +2,7 @@
 
 import type { Grant } from '../../../../api/rights.ts';
 import { offsetText } from '../../../../database/schema/envelopes.ts';
-import { jobStates } from '../../../../database/schema/jobNames.ts';
+import { jobStates, statesFor } from '../../../../database/schema/jobNames.ts';
 import { keepFinished, settings, thrown } from './groupSamples.ts';
 import { toAddJobs, toDelete, toManage } from './manual.ts';
 import { later, type Sample, sample } from './sample.ts';
@@ -69,6 +69,7 @@ function writeSamples({ receipts: { job: receipt } }: Scene): readonly Sample[] 
       manage(call, { ids: ['job-delayed'], cursor: null }),
       manage(call, { state: 'dead' }),
       manage(call, { state: 'retrying' }),
+      manage(call, { error: 'no', error_kind: 'no' }),
       manage(call, { state: 'delayed', tenant: 'acme' }),
     ]),
     ...['waiting', 'running'].map((state) => manage('cancel', { state })),
@@ -106,6 +107,10 @@ function stepSamples(scene: Scene): readonly Sample[] {
     store({ job: { ...child, sequence: 'line', at: later } }, [...toFollow('fresh'), ...producing]),
     store({ job: { ...child, queue: 'fresh' } }, ['read=jobs/fresh/fresh', ...toAddJobs('fresh')]),
     store({ all: { queue: 'mail', jobs: [{ id: 'fresh', value: 1, ...options }], from: 0, of: 1, fail_fast: true } }, [
+      ...toFollow('fresh'),
+      'write=jobs/mail/fresh',
+    ]),
+    store({ all: { queue: 'mail', jobs: [{ id: 'fresh', value: 1 }], from: 0, of: 1, settled: true } }, [
       ...toFollow('fresh'),
       'write=jobs/mail/fresh',
     ]),
@@ -173,10 +178,13 @@ function readSamples({ jobCursor }: Scene): readonly Sample[] {
     sample(watching, `GET ${mail}/tenants?tenant=acme&after=a`),
     sample(watching, `GET ${mail}/count?by_state=true`),
     sample(listing, `GET ${mail}/count?by_error=true`),
-    sample(listing, `GET ${mail}/count?error=no`),
+    sample(listing, `GET ${mail}/count?error_kind=no`),
+    sample(listing, `GET ${mail}/count?error=no&error_kind=no`),
     sample(watching, `GET ${mail}/count?state=retrying&error=no&by_error=true`),
-    sample(listing, `GET ${mail}/jobs?error=no`),
+    sample(listing, `GET ${mail}/jobs?error=no&error_kind=no`),
     sample(watching, `POST ${mail}/relatives`, { state: 'dead', tenant: 'acme', error: 'no', ids: ['job-dead'] }),
+    sample(watching, `POST ${mail}/relatives`, { error_kind: 'no' }),
+    ...statesFor.cancel.map((state) => sample(watching, `POST ${mail}/relatives`, { state })),
     sample(listing, `GET ${mail}/jobs`),
     sample(listing, `GET ${mail}/jobs?limit=2&cursor=${jobCursor}`),
     sample(listing, `GET ${mail}/jobs?state=dead&id=job-dead&id_prefix=job&tenant=acme`),

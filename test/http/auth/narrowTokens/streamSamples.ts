@@ -219,7 +219,7 @@ function readSamples({ offsets: { first, tail } }: Scene): readonly Sample[] {
     sample(['read'], 'GET /v1/streams?delimiter=/'),
     sample([`read=${note}`], `GET /v1/timers/${note}?after=a&limit=5`),
     sample([`read=${note}`], 'GET /v1/schedules'),
-    sample([`read=${note}`], 'GET /v1/schedules?prefix=notes/&after=notes/a&after_timer=a&limit=5'),
+    sample([`read=${note}`], 'GET /v1/schedules?prefix=notes/&after=notes/a&after_timer=a&limit=5&contains=o'),
   ];
 }
 
