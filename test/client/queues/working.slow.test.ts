@@ -146,7 +146,8 @@ for (const sequence of [undefined, 's']) {
     queue.work(({ value }) => (isFixed ? value : Promise.reject(new PermanentFailure('no such user'))));
     const old = await queue.add('old', { sequence });
     await log.advance(2 * dayMs);
-    await untilTrue('the cleanup', async () => (await old.status()).state === 'unknown');
+    await untilTrue('the cleanup', async () => (await log.listStreams({ prefix: `jobs/q/${old.id}` })).length === 0);
+    assert.is((await old.status()).state, 'dead');
     const job = await queue.add('new', { sequence });
     const { code, message } = await failureOf(job.result());
     assert.equal([code, message], ['JOB_DEAD', `jobs/q/${job.id} has failed: no such user`]);
