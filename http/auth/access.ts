@@ -79,6 +79,8 @@ export class Access {
   readonly #hasEnded: AccessOptions['hasEnded'];
   /** Until a browser has called, no connection can belong to a session. */
   hasSeenSession = false;
+  /** No two sessions of this node expire in the same millisecond. */
+  #lastExpiry = 0;
   #named: readonly NamedToken[] | undefined;
   #byDigest: ReadonlyMap<string, Caller> = new Map();
   #keyGrants: readonly Grant[] = [];
@@ -205,7 +207,8 @@ export class Access {
   /** The value of `Set-Cookie`: a session that lasts a week or, without a caller, one that has expired. */
   cookie(req: IncomingMessage, caller?: Caller): string {
     const seconds = caller ? cookieSeconds : 0;
-    const expiry = `${this.#nowMs() + seconds * 1000}`;
+    if (caller) this.#lastExpiry = Math.max(this.#nowMs() + seconds * 1000, this.#lastExpiry + 1);
+    const expiry = `${this.#lastExpiry}`;
     // A proxy that terminates TLS sets this header. A client that forges it only loses its own cookie.
     const isSecure = isEncrypted(req) || req.headers['x-forwarded-proto'] === 'https';
     const name = caller === undefined || caller === this.#owner ? '' : `.${caller.name}`;

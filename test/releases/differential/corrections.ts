@@ -91,4 +91,17 @@ export const corrections: readonly Correction[] = [
     was: /^400 MALFORMED_JSON\n.*"position":\d+\}\n$/s,
     onlyInSoak: true,
   },
+  {
+    reason: 'Signing out must tell one session from another, so the cookie has its expiry in milliseconds.',
+    operations: ['postSession'],
+    label: /^/,
+    is: /^200\n/,
+    was: /^200\n/,
+  },
+  {
+    reason: 'A dead job keeps its status after its cleanup, so the hint no longer says how else to find it.',
+    label: /^/,
+    is: /^404 JOB_NOT_FOUND\n/,
+    was: /A dead job outlasts its cleanup/,
+  },
 ];

@@ -100,6 +100,8 @@ export class ComparedNode {
     const { 'log-id': logId, 'lamport-time': time } = answer.headers;
     if (logId) this.values.set('logId', `${logId}`);
     if (time) this.values.set('time', `${time}`);
+    // Later cases need a session too.
+    if (request.token === 'cookie' && requestText(request).includes('/session/end')) await this.#signIn();
     return answer;
   }
 
