@@ -205,7 +205,7 @@ test('a request that serves one call is made in its context, and one that is sha
   await using(
     user.run('first', () => connectOver(recording)(urls)),
     async (log) => {
-      const queue = log.queue('q');
+      const queue = log.queue('q', { keepFinished: { count: 100 } });
       const together = (call: (name: string) => Promise<unknown>) =>
         Promise.all(['a', 'b', 'c'].map((name) => user.run(name, call, name)));
       await user.run('first', () => queue.add(1, { id: 'first' }));
