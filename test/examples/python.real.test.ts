@@ -83,7 +83,7 @@ function addManyJobs(cluster: RealCluster): Promise<void> {
   );
 }
 
-/** The worker's only thread is busy during the deletion, so its next claim finds no queue. */
+/** The worker's only thread is busy during the deletion, so its next claim finds no queue, or one whose deletion has just ended its lease. */
 async function stopAfterDeletion(cluster: RealCluster): Promise<void> {
   const code =
     'from distributed_log import Queue\nQueue("doomed").work(lambda job: job.aborted.wait(), lease_ms=3000)\n';
@@ -93,7 +93,10 @@ async function stopAfterDeletion(cluster: RealCluster): Promise<void> {
   const ended = python(cluster, 'doomed.py', [cluster.node(1).url]).catch((error) => error);
   await statusWhen(queue, 'a', ({ state }) => state === 'running');
   assert.is((await queue.post('/delete')).cursor, null);
-  assert.match((await ended).stderr, /QueueError: GROUP_NOT_FOUND: .*the queue doomed has been deleted/);
+  assert.match(
+    (await ended).stderr,
+    /QueueError: (?:GROUP_NOT_FOUND: .*the queue doomed has been deleted|QUEUE_DELETING)/,
+  );
   assert.is((await queue.call('GET', '')).status, 404);
 }
 
