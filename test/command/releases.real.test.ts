@@ -1,4 +1,5 @@
 /** The command against nodes of the last release, of a release that is too old, and against new nodes below the floor format. */
+
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
@@ -6,6 +7,7 @@ import * as assert from 'uvu/assert';
 import { libraryOf } from '../../tools/harness/releases.ts';
 import { urlsOf } from '../support/operator.ts';
 import { type RealCluster, type RealNode, until, withCluster } from '../support/realCluster.ts';
+import { heavy } from '../support/seeds.ts';
 import { addJobs, finishes, hasStates, unfinished } from './backup/queuesWorld.ts';
 import { type Ran, run } from './running.ts';
 import { asUser } from './user.ts';
@@ -97,7 +99,7 @@ Releases('saves and upgrades nodes of 0.13.0 in an older format, and restores on
   }),
 );
 
-Releases('a new node under a leader of 0.13.0 is not ready until the upgrade, and says so', () =>
+heavy(Releases)('a new node under a leader of 0.13.0 is not ready until the upgrade, and says so', () =>
   withFormat9(3, async (cluster, file) => {
     const { nodes } = cluster;
     await restart(cluster, ['0.13.0', '0.13.0', '0.13.0']);
@@ -124,7 +126,7 @@ Releases('a new node under a leader of 0.13.0 is not ready until the upgrade, an
   }),
 );
 
-Releases('a new node among older ones says why it refuses them, and backup saves it without a majority', () =>
+heavy(Releases)('a new node among older ones says why it refuses them, and backup saves it without a majority', () =>
   withFormat9(3, async (cluster, file) => {
     const alone = cluster.node(1);
     await restart(cluster, [undefined, '0.12.0', '0.12.0']);

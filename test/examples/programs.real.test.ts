@@ -9,7 +9,7 @@ import { runner, withExample } from './runner.ts';
 const Programs = suite('npm run example');
 const withinMs = 180_000;
 
-Programs('ledger keeps its total and overdraws no account, while the leader is killed', () =>
+heavy(Programs)('ledger keeps its total and overdraws no account, while the leader is killed', () =>
   withExample('ledger', async ({ ends, text }) => {
     assert.is(await ends(withinMs), 0, text());
     assert.match(text(), /Killed the leader.*Teller \d made.*Checked [1-9]\d+ transfers: .* still 600\./s);
@@ -40,7 +40,7 @@ heavy(Programs)('webhooks delivers every event to a flaky receiver, while the le
   }),
 );
 
-Programs('jobs answers the requests that it suggests, and its worker runs their jobs', () =>
+heavy(Programs)('jobs answers the requests that it suggests, and its worker runs their jobs', () =>
   withExample('jobs', async ({ child, says, ends, text }) => {
     await says(/curl.*thumbnails.*'/);
     const urls = [...text().matchAll(/curl -X POST '(.*)'/g)].map(([, url = '']) => url);
@@ -57,7 +57,7 @@ Programs('jobs answers the requests that it suggests, and its worker runs their 
   }),
 );
 
-Programs('exits with 1 when the result of an example does not hold', () =>
+heavy(Programs)('exits with 1 when the result of an example does not hold', () =>
   withExample('ledger', async ({ says, ends, text }, ports) => {
     await says(/Opened \d accounts/);
     const log = connect(ports.map((port) => `http://127.0.0.1:${port}`));

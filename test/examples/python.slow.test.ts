@@ -1,4 +1,5 @@
 /** examples/python/distributed_log.py with all kinds of handlers and inputs. The scenarios are in handlers.py, steps.py and calls.py. */
+
 import type { RequestListener } from 'node:http';
 import type { Socket } from 'node:net';
 import { suite } from 'uvu';
@@ -15,6 +16,7 @@ import { aCertificate } from '../support/certificate.ts';
 import { withServer } from '../support/loopbackServer.ts';
 import { needs } from '../support/needs.ts';
 import { runPython } from '../support/python.ts';
+import { sampled } from '../support/seeds.ts';
 import { until } from '../support/waiting.ts';
 
 const token = 'the-token-of-the-python-programs';
@@ -29,7 +31,7 @@ async function playAll(file: string, scenarios: readonly string[], url: string, 
   assert.is(endings.map((ending) => (ending.status === 'rejected' ? `${ending.reason}\n` : '')).join(''), '');
 }
 
-const Python = suite('the Python file');
+const Python = sampled(suite('the Python file'), 2);
 const withPython = needs('python3') ? Python : Python.skip;
 
 withPython('runs, cancels and separates handlers of every kind', () =>

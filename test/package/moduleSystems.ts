@@ -19,7 +19,7 @@ const compilerSettings = [
 export function testModuleSystems(test: Test, folder: string, tarball: () => string): void {
   let tool: (command: string) => string;
 
-  test('passes publint', () => {
+  heavy(test)('passes publint', () => {
     tool = installTools();
     said(folder, tool('publint'), 'run', '--strict', tarball());
   });

@@ -1,4 +1,5 @@
 /** This build meets a cluster that a release without the floor format has founded (R40). */
+
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
@@ -13,6 +14,7 @@ import {
   untilTrue,
   withRunningCluster,
 } from '../support/realCluster.ts';
+import { heavy } from '../support/seeds.ts';
 import { postJson } from '../support/shopLoad.ts';
 import { agreedFormat, becomesReady, localValuesOf } from '../support/upgrade.ts';
 import { ok, valuesOf } from '../support/wholeReads.ts';
@@ -86,7 +88,7 @@ BelowFloor(
     }),
 );
 
-BelowFloor('serves reads and a backup from a minority, which can go back, and is raised by a majority', () =>
+heavy(BelowFloor)('serves reads and a backup from a minority, which can go back, and is raised by a majority', () =>
   withOldCluster(async (cluster) => {
     const [first, second, third] = cluster.nodes as [RealNode, RealNode, RealNode];
     await Promise.all(cluster.nodes.map((node) => node.kill('SIGTERM')));

@@ -1,4 +1,5 @@
 /** `npm start` and a single node as users run them: their output, signals and exit codes. */
+
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -10,6 +11,7 @@ import { prepareFolder } from '../../command/localCluster/folder.ts';
 import { defaultOptions, planOf } from '../../command/localCluster/plan.ts';
 import { aCluster, freePort, run, clusterScript as script } from '../support/clusterScript.ts';
 import { call, until, untilTrue, withCluster } from '../support/realCluster.ts';
+import { heavy } from '../support/seeds.ts';
 
 const Cluster = suite('npm start');
 const Node = suite('a node process');
@@ -38,7 +40,7 @@ Cluster('starts, reports readiness, and stops on Ctrl-C with exit code 0', async
   assert.is(last.node_id, port);
 });
 
-Cluster('reports a node that exited, and prints a command that restarts it', async () => {
+heavy(Cluster)('reports a node that exited, and prints a command that restarts it', async () => {
   const { cluster, port, env } = await aCluster('--chaos');
   await cluster.says(/ready in/);
   const victim = port + 1;
@@ -57,7 +59,7 @@ Cluster('reports a node that exited, and prints a command that restarts it', asy
   assert.is(await cluster.ends(), 0);
 });
 
-Cluster('explains what a node started alone is waiting for, and which commands help', async () => {
+heavy(Cluster)('explains what a node started alone is waiting for, and which commands help', async () => {
   const port = await freePort();
   const folder = mkdtempSync(join(tmpdir(), 'cluster-'));
   const args = ['--port', `${port}`, '--data', join(folder, 'data')];

@@ -1,4 +1,5 @@
 /** Data directories that are missing, in use or copied. test/operations/identity.test.ts covers modified ones. */
+
 import { cpSync, existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { suite } from 'uvu';
@@ -16,6 +17,7 @@ import {
   withCluster,
   withRunningCluster,
 } from '../support/realCluster.ts';
+import { heavy } from '../support/seeds.ts';
 
 const Absent = suite('a data disk that is not mounted');
 const Taken = suite('a second process');
@@ -107,7 +109,7 @@ Taken('can start after the first was killed: a lock does not outlive its process
   });
 });
 
-Taken(
+heavy(Taken)(
   'on a copied data directory gets no vote, does not disturb the original, and is reported by all nodes',
   async () => {
     await withRunningCluster({ env: longTimeouts }, async (cluster) => {

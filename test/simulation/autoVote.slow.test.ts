@@ -1,10 +1,12 @@
 /** Tests automatic voting while clients write (R59). The random runs are in autoVoting.ts. */
+
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeId } from '../../protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
+import { sampled } from '../support/seeds.ts';
 
-const AutoVote = suite('automatic voting');
+const AutoVote = sampled(suite('automatic voting'), 2);
 
 const five = [1, 2, 3, 4, 5];
 

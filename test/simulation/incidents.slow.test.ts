@@ -8,9 +8,9 @@ import type { Cause, Incident, Judgement, Outage } from '../../diagnosis/inciden
 import { causeWords, sentence } from '../../diagnosis/incidents/words.ts';
 import { heartbeatMs, RecordedCluster } from '../support/recordedCluster.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
-import { seeds } from '../support/seeds.ts';
+import { sampled, seeds } from '../support/seeds.ts';
 
-const Incidents = suite('incidents of a simulated cluster');
+const Incidents = sampled(suite('incidents of a simulated cluster'), 3);
 
 const isNear = (a: number, b: number): boolean => Math.abs(a - b) <= heartbeatMs;
 function vacancyIn({ incidents }: Pick<Judgement, 'incidents'>): Extract<Incident, { kind: 'no_leader' }> {

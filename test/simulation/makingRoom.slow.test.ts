@@ -1,10 +1,12 @@
 /** Trims that must copy kept streams with little free space (R38, R51). */
+
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { sampled } from '../support/seeds.ts';
 import { append, create, remove } from '../support/streamWorld.ts';
 import { nodes, World } from './namedStreamsWorld.ts';
 
-const Room = suite('making room');
+const Room = sampled(suite('making room'), 3);
 
 const segmentBytes = 256 * 1024;
 const aWorld = (segments: number): World =>

@@ -4,10 +4,10 @@ import type { NodeId } from '../../protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
 import { assertAgrees, busyDisks, codeOf, errorOf, serves, three } from '../support/scenes.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
-import { isSoak, seeds } from '../support/seeds.ts';
+import { isSoak, sampled, seeds } from '../support/seeds.ts';
 
 /** Tests logs that are kept in memory, so that a restart loses the node's log (--memory, R-D3). */
-const Memory = suite('memory');
+const Memory = sampled(suite('memory'), 2);
 
 Memory('recovers each log from the peers in a rolling restart (--memory, R-D3)', () => {
   const scenario = busyDisks({ memory: true });

@@ -3,11 +3,11 @@ import * as assert from 'uvu/assert';
 import type { NodeId } from '../../protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
 import { calm } from '../support/scenes.ts';
-import { endsOf, isSoak } from '../support/seeds.ts';
+import { endsOf, isSoak, sampled } from '../support/seeds.ts';
 import type { ClusterOptions } from '../support/simulatedCluster.ts';
 
 /** Tests slow and high-latency links. Data queued ahead of a heartbeat must not make a peer look dead (PROTOCOL §3, §5). */
-const Oceans = suite('slow and distant links');
+const Oceans = sampled(suite('slow and distant links'), 3);
 
 const pairs = [
   [1, 2, 100],

@@ -11,7 +11,7 @@ import { floorFormat } from '../../protocol/formats/logFormats.ts';
 import { findFrames } from '../../protocol/formats/record.ts';
 import { filesIn, folderOf, unpacked } from '../formats/folders.ts';
 import { Scenario } from '../support/scenario.ts';
-import { heavy } from '../support/seeds.ts';
+import { heavy, sampled } from '../support/seeds.ts';
 import type { ClusterOptions, SimulatedCluster } from '../support/simulatedCluster.ts';
 import { rowsOf } from '../support/streamRows.ts';
 
@@ -110,7 +110,7 @@ class OldCluster {
   }
 }
 
-const Raise = suite('raising an older log (R40)');
+const Raise = sampled(suite('raising an older log (R40)'), 3);
 /** A search opens its folder many times, so CI searches only in the format just below the floor. */
 const searchIn = (format: number) => (format === floorFormat - 1 ? Raise : heavy(Raise));
 

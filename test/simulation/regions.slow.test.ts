@@ -4,10 +4,10 @@ import type { NodeId } from '../../protocol/epoch.ts';
 import { publishedLinks, type Region, regions, rttMs } from '../../scripts/wan/regions.ts';
 import { type RecordedWrite, Scenario } from '../support/scenario.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
-import { endsOf, isSoak, seeds } from '../support/seeds.ts';
+import { endsOf, isSoak, sampled, seeds } from '../support/seeds.ts';
 
 /** Tests three regions with the same latencies as `npm run wan` and the cloud deployment (PROTOCOL §5). */
-const Regions = suite('three regions');
+const Regions = sampled(suite('three regions'), 3);
 
 const nodeIn = (region: Region): NodeId => regions.indexOf(region) + 1;
 const wires = publishedLinks.flatMap(({ from, to, rttMs }) => [

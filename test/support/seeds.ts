@@ -31,3 +31,12 @@ export const slow = <Args extends unknown[]>(register: Register<Args>): Register
 /** Leaves one test to the soak, which runs every test file: `heavy(Suite)('name', () => …)`. */
 export const heavy = <Args extends unknown[]>(register: Register<Args>): Register<Args> =>
   isSoak ? register : () => undefined;
+
+/** Wraps a suite of costly, similar scenarios, so that only the soak runs all of them. CI runs the first, and every `nth` after it. */
+export function sampled<Suite extends Register<never[]>>(suite: Suite, nth: number): Suite {
+  let count = 0;
+  const register = (...args: never[]): void => {
+    if (isSoak || count++ % nth === 0) suite(...args);
+  };
+  return Object.assign(register, suite);
+}

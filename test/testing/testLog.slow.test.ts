@@ -1,4 +1,5 @@
 /** The test kit waits in real time for handlers that are slow or hang. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -7,9 +8,10 @@ import { connect } from '../../client/node.ts';
 import { workflows } from '../../client/xstate.ts';
 import { type TestLog, type TestLogOptions, testLog } from '../../testing/index.ts';
 import { all } from '../client/outcomes.ts';
+import { sampled } from '../support/seeds.ts';
 import { withWarnings } from './stderr.ts';
 
-const Kit = suite('testLog with a handler that is slow or hangs');
+const Kit = sampled(suite('testLog with a handler that is slow or hangs'), 2);
 
 Kit('goes on without it, keeps its lease, and waits for its group again once it returns', async () => {
   const log = await testLog();

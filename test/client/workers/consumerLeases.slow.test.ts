@@ -3,12 +3,12 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Append } from '../../../client/node.ts';
 import { bearer, callAt, tokensFor } from '../../support/nodeCalls.ts';
-import { slow } from '../../support/seeds.ts';
+import { sampled, slow } from '../../support/seeds.ts';
 import { pause, untilTrue } from '../../support/waiting.ts';
 import { failureOf } from '../outcomes.ts';
 import { aGate, aWorker, copyTo, numbers, workerTests } from './workers.ts';
 
-const Leases = suite('client: the leases of consumers');
+const Leases = sampled(suite('client: the leases of consumers'), 2);
 const test = workerTests(Leases);
 
 /** Blocks the event loop, without using the CPU. */

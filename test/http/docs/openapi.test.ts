@@ -17,7 +17,7 @@ import { type OpenApi, OpenApiValidator } from '../../support/describedApi.ts';
 import { requestError } from '../../support/faultyFacade.ts';
 import { call, type HttpCall } from '../../support/httpCall.ts';
 import { anHttpWorld, type HttpWorld, httpSuite, inWorld } from '../../support/httpWorld.ts';
-import { slow } from '../../support/seeds.ts';
+import { heavy, slow } from '../../support/seeds.ts';
 
 const base = 'http://127.0.0.1:8001';
 const documentOf = (chaos: boolean): OpenApi => JSON.parse(JSON.stringify(openApiOf({ chaos, base })));
@@ -257,7 +257,7 @@ const oddBodies: readonly Parameters<typeof requestOf>[1][] = [
   { headers: { 'Idempotency-Key': 'é' } },
 ];
 
-slow(Answers)(
+heavy(Answers)(
   'to unusual requests are all described',
   inWorld(
     async (world) => {

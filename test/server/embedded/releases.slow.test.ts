@@ -12,12 +12,12 @@ import { failureOf } from '../../client/outcomes.ts';
 import { type Ran, run } from '../../command/running.ts';
 import { filesIn, unpackFolder } from '../../formats/folders.ts';
 import { openLog } from '../../support/packaged.ts';
-import { heavy } from '../../support/seeds.ts';
+import { heavy, sampled } from '../../support/seeds.ts';
 import { untilTrue } from '../../support/waiting.ts';
 import { type Rival, type Rivals, withRivals } from './rivals.ts';
 import { headers, token } from './world.ts';
 
-const Releases = suite('a folder and two releases');
+const Releases = sampled(suite('a folder and two releases'), 2);
 const test = (title: string, body: (rivals: Rivals) => Promise<void>): void => Releases(title, () => withRivals(body));
 
 /** The last release that cannot run the floor. It writes log format 9. */

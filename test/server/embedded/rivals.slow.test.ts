@@ -18,10 +18,10 @@ import * as assert from 'uvu/assert';
 import { run } from '../../command/running.ts';
 import { allowed } from '../../support/needs.ts';
 import { openLog } from '../../support/packaged.ts';
-import { heavy } from '../../support/seeds.ts';
+import { heavy, sampled } from '../../support/seeds.ts';
 import { type Kind, type Rivals, reasonAgainstOverlays, withRivals } from './rivals.ts';
 
-const Two = suite('two programs and one folder');
+const Two = sampled(suite('two programs and one folder'), 2);
 const testIf =
   (reason: string | undefined) =>
   (title: string, run: (rivals: Rivals) => Promise<void>): void =>

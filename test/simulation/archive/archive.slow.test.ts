@@ -1,12 +1,14 @@
 /** Directed scenarios of the archive (R60 to R69). */
+
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { segmentName } from '../../../actors/store/segments/segmentFiles.ts';
 import type { Change } from '../../../protocol/membership/changes.ts';
+import { sampled } from '../../support/seeds.ts';
 import * as stories from './stories.ts';
 import { ArchiveStory } from './story.ts';
 
-const Archive = suite('the archive in a cluster');
+const Archive = sampled(suite('the archive in a cluster'), 2);
 
 Archive('a follower reads trimmed messages and streams from the bucket', () => {
   const story = new ArchiveStory().begin();

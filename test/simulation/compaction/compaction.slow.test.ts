@@ -1,11 +1,11 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { seeds } from '../../support/seeds.ts';
+import { sampled, seeds } from '../../support/seeds.ts';
 import { runLibrary } from '../library/run.ts';
 import { runAndRead } from '../run.ts';
 import * as stories from './stories.ts';
 
-const Compaction = suite('compaction in the simulator');
+const Compaction = sampled(suite('compaction in the simulator'), 2);
 
 const behaviours: Readonly<Record<keyof typeof stories, string>> = {
   missedDeletion: 'does not bring back a stream whose deletion a follower has missed',

@@ -13,11 +13,11 @@ import { encodeFrameHeader, frameBytes, frameHeaderBytes } from '../../../protoc
 import { asRecord } from '../../../protocol/unknown.ts';
 import type { CrashDisk } from '../../support/crashDisk.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
-import { heavy, isSoak, seeds } from '../../support/seeds.ts';
+import { heavy, isSoak, sampled, seeds } from '../../support/seeds.ts';
 import { create, remove } from '../../support/streamWorld.ts';
 import { batchesOn, corrupt, logFilesOn, RescueStory, type StoredBatch } from './rescueStory.ts';
 
-const Rescue = suite('the rescue of a compacted log');
+const Rescue = sampled(suite('the rescue of a compacted log'), 3);
 
 /** A stopped node without peers. Its log has several epochs, and an end that is not compacted. */
 function aLoneNode(): RescueStory {

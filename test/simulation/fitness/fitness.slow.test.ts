@@ -2,7 +2,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { keptAppend } from '../../../database/schema/requests.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
-import { endsOf, isSoak, seeds } from '../../support/seeds.ts';
+import { endsOf, isSoak, sampled, seeds } from '../../support/seeds.ts';
 import { step } from '../jobs/queueWorld.ts';
 import { SickWorld } from './sickWorld.ts';
 import {
@@ -16,7 +16,7 @@ import {
   wrongClock,
 } from './stories.ts';
 
-const Fitness = suite('a sick node');
+const Fitness = sampled(suite('a sick node'), 3);
 
 const hour = 3_600_000;
 const year = 365 * 24 * hour;

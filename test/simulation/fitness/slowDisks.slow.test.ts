@@ -3,9 +3,9 @@ import * as assert from 'uvu/assert';
 import type { NodeId } from '../../../protocol/epoch.ts';
 import { Scenario } from '../../support/scenario.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
-import { seeds } from '../../support/seeds.ts';
+import { sampled, seeds } from '../../support/seeds.ts';
 
-const SlowDisks = suite('a cluster whose disks are slow (R110)');
+const SlowDisks = sampled(suite('a cluster whose disks are slow (R110)'), 3);
 
 const three = [1, 2, 3];
 const writeTimes = [1200, 2500];

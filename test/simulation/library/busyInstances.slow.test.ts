@@ -3,12 +3,12 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { assign, enqueueActions, fromPromise, setup } from 'xstate';
 import { all } from '../../client/outcomes.ts';
-import { heavy } from '../../support/seeds.ts';
+import { heavy, sampled } from '../../support/seeds.ts';
 import type { AppProcess } from './machine.ts';
 import { type Library, loadOldLibrary } from './oldLibrary.ts';
 import { play, type Scenario } from './scenario.ts';
 
-const Busy = suite('a busy instance');
+const Busy = sampled(suite('a busy instance'), 2);
 const pay = { type: 'pay' };
 const far = { latencyMs: 20 };
 

@@ -1,4 +1,5 @@
 /** Corner cases of the library's connection and workers, on simulated links and in virtual time. */
+
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { assign, createMachine, fromPromise } from 'xstate';
@@ -7,13 +8,14 @@ import type { Consumer, Log, WorkerOptions } from '../../../client/types.ts';
 import { workflows } from '../../../client/xstate.ts';
 import { newestFormat } from '../../../protocol/formats/logFormats.ts';
 import { all } from '../../client/outcomes.ts';
+import { sampled } from '../../support/seeds.ts';
 import { refusingProxy } from './aimedFaults.ts';
 import type { AppProcess } from './machine.ts';
 import { noLimits } from './queues/queues.ts';
 import { runLibrary } from './run.ts';
 import { play, type Scenario } from './scenario.ts';
 
-const Scenarios = suite('the library in virtual time');
+const Scenarios = sampled(suite('the library in virtual time'), 2);
 
 const numbers = (count: number): number[] => Array.from({ length: count }, (_, i) => i);
 const never = new Promise<never>(() => {});

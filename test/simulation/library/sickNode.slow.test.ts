@@ -3,12 +3,12 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { heavy } from '../../support/seeds.ts';
+import { heavy, sampled } from '../../support/seeds.ts';
 import { withReplaced } from '../bugs/mutant.ts';
 import { loadOldLibrary } from './oldLibrary.ts';
 import { hangMs, onlySickNode, type Story, sickDisk } from './sickNode.ts';
 
-const Sick = suite('clients at a sick node');
+const Sick = sampled(suite('clients at a sick node'), 2);
 
 const brief = { victim: 1, forMs: 19_000 };
 /** This outlasts the minute for which a client remembers a failure. */

@@ -1,13 +1,13 @@
 /** A program cannot tell which shortcuts the library has taken. checks.ts says what that means, and `SEED=7` runs only that program. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isSoak } from '../../../support/seeds.ts';
+import { isSoak, sampled } from '../../../support/seeds.ts';
 import { firstSeedIn } from '../../commitSeeds.ts';
 import { compare } from './compare.ts';
 import { programOf } from './program.ts';
 import { noUses, shortcuts } from './shortcuts.ts';
 
-const Comparison = suite('programs with and without shortcuts');
+const Comparison = sampled(suite('programs with and without shortcuts'), 2);
 
 /** Together, these have every kind of workload. */
 const seedsOfCi = [4, 7, 15];

@@ -1,12 +1,12 @@
 /** The ways in which an application adds jobs, on simulated links and in virtual time. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { heavy, seeds } from '../../../support/seeds.ts';
+import { heavy, sampled, seeds } from '../../../support/seeds.ts';
 import { type LibraryFaultName, outboxStrikeNames } from '../plan.ts';
 import type { Counts } from '../promises.ts';
 import { runLibrary } from '../run.ts';
 
-const Outbox = suite("the outbox's world");
+const Outbox = sampled(suite("the outbox's world"), 2);
 
 /** Each run must break no promise, and the runs together must have met all that `reached` counts. */
 const holds =

@@ -4,11 +4,11 @@ import * as assert from 'uvu/assert';
 import { createMachine, fromPromise } from 'xstate';
 import { RetryLater } from '../../../../client/common/handlerErrors.ts';
 import { workflows } from '../../../../client/xstate.ts';
-import { endsOf } from '../../../support/seeds.ts';
+import { endsOf, sampled } from '../../../support/seeds.ts';
 import type { AppProcess } from '../machine.ts';
 import { play, type Scenario } from '../scenario.ts';
 
-const Fairness = suite('fairness of shortcuts');
+const Fairness = sampled(suite('fairness of shortcuts'), 2);
 
 /** An application passes a promise through its own async functions. */
 async function throughLayers<T>(promise: Promise<T>, layers = 30): Promise<T> {

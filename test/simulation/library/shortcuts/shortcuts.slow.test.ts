@@ -1,13 +1,15 @@
 /** The shortcuts of the library's own writes (R98, R99), on simulated links and in virtual time. */
+
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { assign, createMachine, enqueueActions, fromPromise, setup } from 'xstate';
 import { workflows } from '../../../../client/xstate.ts';
+import { sampled } from '../../../support/seeds.ts';
 import type { AppProcess } from '../machine.ts';
 import { runLibrary } from '../run.ts';
 import { play } from '../scenario.ts';
 
-const Shortcuts = suite('shortcuts');
+const Shortcuts = sampled(suite('shortcuts'), 2);
 
 /** From now on, collects the paths of the calls that a process makes. */
 function callsOf({ machine }: AppProcess): string[] {

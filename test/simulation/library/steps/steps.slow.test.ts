@@ -2,13 +2,13 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { newestFormat } from '../../../../protocol/formats/logFormats.ts';
-import { heavy, seeds } from '../../../support/seeds.ts';
+import { heavy, sampled, seeds } from '../../../support/seeds.ts';
 import type { LibraryFaultName } from '../plan.ts';
 import type { Counts } from '../promises.ts';
 import type { LibraryResult } from '../result.ts';
 import { runLibrary } from '../run.ts';
 
-const Steps = suite('the world of steps');
+const Steps = sampled(suite('the world of steps'), 2);
 
 const run = (seed: number, faults: readonly LibraryFaultName[]): Promise<LibraryResult> =>
   runLibrary({ seed, faults, adjust: (plan) => ({ ...plan, faultyMs: 6000, faultEveryMs: 1500, workers: 2 }) });
