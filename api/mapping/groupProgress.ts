@@ -2,7 +2,7 @@
 
 import { isDying } from '../../database/reading/groupState.ts';
 import { offsetText, timeText } from '../../database/schema/envelopes.ts';
-import { covers, type Position } from '../../database/schema/groupRows.ts';
+import { covers, isResting, type Position } from '../../database/schema/groupRows.ts';
 import { noStream } from '../../database/schema/letters.ts';
 import type { Stream } from '../../database/schema/packing.ts';
 import type { Group } from '../../database/table/groups/group.ts';
@@ -68,6 +68,7 @@ function failureOf({ row }: Group, position: Position): Partial<ListedPosition> 
     failures,
     ...(error !== null && { error }),
     ...(isDead && { permanent: true }),
-    ...(backoff && !isDying(position) && { retry_at: timeText(backoff.until) }),
+    // A restore could not tell a rest from a back-off, which no event ends. So the job runs once, and its steps say how long it rests.
+    ...(backoff && !isDying(position) && !isResting(position) && { retry_at: timeText(backoff.until) }),
   };
 }

@@ -212,6 +212,8 @@ export function withoutSteps(position: Position): Position {
 
 export const isInChosenWait = ({ isBackingOff, backoff }: Position): boolean =>
   isBackingOff === true && backoff?.isChosen === true;
+/** Whether the job rests for the back-off of one of its steps (R171). */
+export const isResting = (position: Position): boolean => position.tries === 0 && isInChosenWait(position);
 
 /** The error of a crash begins with this text. */
 export const crashError = 'the lease ran out';

@@ -4,7 +4,7 @@
  */
 import { formatOfWakingRests } from '../../../protocol/formats/logFormats.ts';
 import { type JobRow, jobAt, positionOf, stepsOf } from '../../reading/jobState.ts';
-import { isInChosenWait, type Lease } from '../../schema/groupRows.ts';
+import { isResting, type Lease } from '../../schema/groupRows.ts';
 import { withoutBackoff } from '../../table/groups/failures.ts';
 import type { JobLifecycle } from './lifecycle.ts';
 
@@ -12,8 +12,7 @@ import type { JobLifecycle } from './lifecycle.ts';
 export function wakeIfResting({ journal, table, group }: JobLifecycle, record: JobRow): void {
   const { format = 0, now } = journal.moment;
   const position = positionOf(group, record);
-  const isResting = position.tries === 0 && isInChosenWait(position) && jobAt(table, position)?.id === record.id;
-  if (isResting && format >= formatOfWakingRests)
+  if (isResting(position) && jobAt(table, position)?.id === record.id && format >= formatOfWakingRests)
     journal.log({ kind: 'position', position: withoutBackoff(position, now) });
 }
 
