@@ -48,6 +48,8 @@ export interface GroupWork {
    * after a lease that the nodes have not marked as a job's. So `handle` gets only leases with a `job`.
    */
   readonly untilReady?: (workerSet: WorkerSet) => Promise<void>;
+  /** If a node of the previous release would accept the group and never give it work, the worker fails there with this error. */
+  readonly oldNodeError?: () => Error;
   /** This is called once the group exists. */
   onPut?(): void;
   /** The worker is in this set for as long as it claims, so that writes of the same process can take leases for it. */

@@ -4,6 +4,7 @@
  */
 import { cancellationsOf, undoGroupOf } from '../../../database/schema/jobNames.ts';
 import { asRecord, errorCode } from '../../../protocol/unknown.ts';
+import { LogError } from '../../common/errors.ts';
 import { readAll } from '../../streams/reader.ts';
 import type { Delivery } from '../../types.ts';
 import type { GroupWork, LeaseControl } from '../../workers/plan.ts';
@@ -21,6 +22,11 @@ interface FirstMessage extends JobMessage {
   readonly due?: string;
 }
 
+const oldNodeError = (): LogError =>
+  new LogError('FORMAT_TOO_OLD', 'the node is too old for onCancelled', {
+    hint: 'Update all nodes, and run "distributed-log upgrade" first.',
+  });
+
 export function cancellationsWork(
   context: WorkerContext,
   onCancelled: NonNullable<Options['onCancelled']>,
@@ -37,7 +43,7 @@ export function cancellationsWork(
     lease.restartDeadline();
     if (job) await callWithJob(context, 'onCancelled', { ...job, tenant: tenant as string | undefined }, onCancelled);
   };
-  return { group: undoGroupOf(name), options: callbackOptions(cancellationsOf(name), settings), handle };
+  return { group: undoGroupOf(name), options: callbackOptions(cancellationsOf(name), settings), handle, oldNodeError };
 }
 
 /** Resolves with undefined if somebody has deleted the job, or its value. */
