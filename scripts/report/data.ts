@@ -20,9 +20,6 @@ import {
   type Summary,
 } from '../experiment/results.ts';
 
-/** Stands for a figure of a trial run, which must not be cited. LaTeX marks an unresolved reference the same way. */
-export const trialMark = '??';
-
 export class DataFault extends Error {}
 /** The run that a number should come from is missing. */
 export class RunMissing extends DataFault {
@@ -115,7 +112,6 @@ function spanishDate(iso: string): string {
 }
 
 export function written(value: number | string, how: string): string {
-  if (value === trialMark) return trialMark;
   if (how === 'text') return escaped(String(value));
   if (how === 'date') return spanishDate(String(value));
   const [, kind, digits] = /^([sg]?)([0-3])$/.exec(how) ?? [];

@@ -7,7 +7,7 @@
 import { defaultTiming } from '../../protocol/election/timing.ts';
 import { publishedLinks } from '../wan/regions.ts';
 import { campaignFile, campaignIn, coreMinutesOf } from './campaign.ts';
-import { DataFault, trialMark } from './data.ts';
+import { DataFault } from './data.ts';
 
 interface Stated {
   readonly file: string;
@@ -32,17 +32,13 @@ const speedFile = 'docs/speed.json';
 
 /** The parts of a saved scenario that the report uses. A figure is its median, minimum and maximum. */
 interface Scenario {
-  readonly isTrial: boolean;
   readonly versions: Readonly<Record<string, string>>;
   readonly figures: Readonly<Record<string, Readonly<Record<string, readonly number[]>>>>;
-  readonly values: Readonly<Record<string, number>>;
 }
 
 function speedFactsIn(json: string): Readonly<Record<string, number | string>> {
   const { scenarios } = JSON.parse(json) as { scenarios: Readonly<Record<string, Scenario>> };
-  const isTrial = Object.values(scenarios).some((scenario) => scenario.isTrial);
   const from = (name: string, pick: (scenario: Scenario) => number | string | undefined): number | string => {
-    if (isTrial) return trialMark;
     const value = scenarios[name] && pick(scenarios[name]);
     if (value !== undefined) return value;
     throw new DataFault(`${speedFile} lacks a figure of ${name}: run npm run bench -- --publish --only ${name}`);
@@ -50,7 +46,8 @@ function speedFactsIn(json: string): Readonly<Record<string, number | string>> {
   const gap = (system: string) => from('failover', ({ figures }) => figures.failover?.[system]?.[0]);
   const rate = (system: string) => from('versus-single', ({ figures }) => figures['single 64']?.[system]?.[0]);
   const version = (system: string) => from('failover', ({ versions }) => versions[system]?.match(/^\d+\.\d+/)?.[0]);
-  if (!isTrial && from('overload', ({ values }) => values.elections) !== 0)
+  const overload = (row: string) => from('overload', ({ figures }) => figures[`overload-${row}`]?.ours?.[0]);
+  if (overload('elections') !== 0)
     throw new DataFault(`the report says that overload causes no election, but ${speedFile} counts some`);
   return {
     gapOurs: gap('ours'),
@@ -59,7 +56,7 @@ function speedFactsIn(json: string): Readonly<Record<string, number | string>> {
     clients64Ours: rate('ours'),
     clients64OursHttp: rate('ours-http'),
     clients64Etcd: rate('etcd'),
-    overloadPercent: from('overload', ({ values }) => values.percent),
+    overloadPercent: overload('percent'),
     etcdVersion: version('etcd'),
     natsVersion: version('nats'),
   };

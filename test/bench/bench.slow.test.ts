@@ -2,115 +2,88 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { median, SampleStore } from '../../tools/bench/engine/book.ts';
-import { type Choice, parseBenchArgs, usage } from '../../tools/bench/engine/commandLine.ts';
+import { type Choice, parseBenchArgs, settingsFor, usage } from '../../tools/bench/engine/commandLine.ts';
 import { Histogram } from '../../tools/bench/engine/histogram.ts';
 import { figureWords, tableOf } from '../../tools/bench/engine/table.ts';
-import { result, row } from './aResult.ts';
+
+const row = (id: string, unit = 'messages/s') => ({ id, words: `row <${id}>`, unit });
 
 const choice: Choice = {
-  scenarios: [
-    { name: 'single', words: 'one each', rows: ['few', 'many'] },
-    { name: 'peaks', words: 'the most' },
-    { name: 'soak', words: 'for long', isLong: true },
-  ],
-  systems: ['ours', 'etcd', 'redis'],
-  published: ['single'],
+  scenarios: [{ name: 'single', rows: ['few', 'many'] }, { name: 'peaks' }, { name: 'soak' }],
+  rivals: ['etcd', 'redis'],
+  release: '1.0.0',
 };
 const understood = (...args: string[]) => parseBenchArgs(args, choice);
 const wantedOf = (...args: string[]) => {
   const found = understood(...args);
-  if (!('ok' in found) || typeof found.ok === 'string' || 'isTrial' in found.ok) throw new Error(JSON.stringify(found));
+  if (!('ok' in found)) throw new Error(JSON.stringify(found));
   return found.ok;
 };
 
 const Arguments = suite('bench: arguments');
 
-Arguments('default to three runs of every scenario that is not long', () => {
+Arguments('default to every scenario and every rival, but not the last release', () => {
   const wanted = wantedOf();
-  assert.equal(wanted.scenarios, ['single', 'peaks']);
-  assert.equal(wanted.systems, ['ours', 'etcd', 'redis']);
-  assert.is(wanted.runs, 3);
-  assert.equal(wanted.clients, [1, 16, 64, 256]);
-  assert.equal(wantedOf('--clients', '2,64').clients, [2, 64]);
+  assert.equal(wanted.scenarios, ['single', 'peaks', 'soak']);
+  assert.equal(wanted.systems, ['etcd', 'redis']);
   assert.is(wanted.out, 'results');
   assert.is(wanted.dir, 'results');
 });
-Arguments('select scenarios and systems by name, in measurement order', () => {
-  const wanted = wantedOf('--only', 'soak, single', '--systems', 'redis,ours', '--out', 'here', '--dir', 'there');
+Arguments('select scenarios by name in measurement order, and systems', () => {
+  const wanted = wantedOf('--only', 'soak, single', '--systems', 'redis,1.0.0', '--out', 'here', '--dir', 'there');
   assert.equal(wanted.scenarios, ['single', 'soak']);
-  assert.equal(wanted.systems, ['ours', 'redis']);
+  assert.equal(wanted.systems, ['redis', '1.0.0']);
   assert.is(wanted.out, 'here');
   assert.is(wanted.dir, 'there');
 });
 Arguments('limit --quick to this log unless other systems are named', () => {
-  assert.equal(wantedOf('--quick').systems, ['ours']);
+  assert.equal(wantedOf('--quick').systems, []);
   assert.equal(wantedOf('--quick', '--systems', 'etcd').systems, ['etcd']);
-  assert.is(wantedOf('--quick').runs, 1);
-  assert.is(wantedOf('--quick', '--runs', '5').runs, 5);
-  assert.ok(wantedOf('--quick').seconds < wantedOf().seconds);
+});
+Arguments("replace a scenario's own settings", () => {
+  const runsWith = (...args: string[]): number => settingsFor({ runs: 8 }, wantedOf(...args)).runs;
+  assert.equal(
+    [runsWith(), runsWith('--runs', '5'), runsWith('--quick'), runsWith('--quick', '--runs', '5')],
+    [8, 5, 1, 5],
+  );
+  assert.ok(settingsFor({}, wantedOf('--quick')).seconds < settingsFor({}, wantedOf()).seconds);
 });
 Arguments('that are invalid are all reported at once', () => {
-  const found = understood(
-    '--only',
-    'single,nope',
-    '--systems',
-    '',
-    '--runs',
-    '0',
-    '--clients',
-    '1,x',
-    '--seconds',
-    'x',
-    '--messages',
-    '9',
-    '--out',
-    '',
-  );
+  const found = understood('--only', 'single,nope', '--systems', '', '--runs', '0', '--seconds', 'x', '--out', '');
   assert.equal(found, {
     faults: [
       '--only: nope; accepted: any of single, peaks, soak',
-      '--systems: needs a value; accepted: any of ours, etcd, redis',
+      '--systems: needs a value; accepted: any of ours, 1.0.0, etcd, redis',
+      '--out: needs a value; accepted: a folder',
       '--runs: 0; accepted: integer 1..100',
       '--seconds: x; accepted: a number from 0.1 to 3600',
-      '--messages: 9; accepted: integer 10000..1000000000',
-      '--clients: 1,x; accepted: integers 1..10000, separated by commas',
-      '--out: needs a value; accepted: a folder',
     ],
   });
 });
-Arguments('select rows among those of the chosen scenarios, and exact sizes', () => {
-  const wanted = wantedOf('--only', 'single', '--rows', 'many', '--sizes', '2000,100,2000');
-  assert.equal(wanted.rows, ['many']);
-  assert.equal(wanted.sizes, [100, 2000]);
-  assert.equal(understood('--only', 'single', '--rows', 'all', '--sizes', '5'), {
-    faults: [
-      '--rows: all; accepted: any of few, many',
-      '--sizes: 5; accepted: integers 100..4000000, separated by commas',
-    ],
+Arguments('select rows among those of the chosen scenarios', () => {
+  assert.equal(wantedOf('--only', 'single', '--rows', 'many').rows, ['many']);
+  assert.equal(understood('--only', 'single', '--rows', 'all'), {
+    faults: ['--rows: all; accepted: any of few, many'],
   });
   assert.equal(understood('--only', 'peaks', '--rows', 'few'), {
     faults: ['--rows: few; accepted: only with a scenario for which --list names rows'],
   });
 });
-Arguments('of --publish choose among its scenarios, and cannot change the sizes of a whole run', () => {
-  assert.equal(understood('--publish', '--quick', '--only', 'single', '--runs', '2'), {
-    ok: { only: ['single'], isTrial: true, overrides: { runs: '2' }, dir: 'results', out: 'results' },
-  });
-  assert.equal(understood('--publish', '--runs', '0', '--only', 'soak'), {
-    faults: ['--only: soak; accepted: any of single', '--runs: 0; accepted: integer 1..100'],
-  });
+Arguments('of --publish choose among the scenarios, and cannot change their settings', () => {
+  const { action, scenarios, systems } = wantedOf('--publish', '--quick', '--only', 'single');
+  assert.equal([action, scenarios, systems], ['publish', ['single'], ['etcd', 'redis']]);
   assert.equal(understood('--publish', '--runs', '1'), {
-    faults: ['--runs: 1; accepted: only with --only, because a whole run has fixed sizes'],
+    faults: ['--runs: 1; accepted: only without --publish, whose settings are fixed'],
   });
-  assert.equal(understood('--pages'), { ok: 'pages' });
+  assert.is(wantedOf('--pages').action, 'pages');
 });
 Arguments('that are unknown are rejected, and --help and --list are recognized', () => {
   assert.ok('faults' in understood('--nope'));
   assert.ok('faults' in understood('word'));
   assert.equal(understood('--help'), { help: true });
   assert.equal(understood('-h'), { help: true });
-  assert.equal(understood('--list'), { ok: 'list' });
-  assert.match(usage(choice), 'ours, etcd, redis');
+  assert.is(wantedOf('--list').action, 'list');
+  assert.match(usage(choice), 'etcd, redis');
 });
 
 const Figures = suite('bench: results');
@@ -160,7 +133,11 @@ Figures('numbers are formatted with only their meaningful digits', () => {
 });
 
 Figures('the table shows the systems side by side', () => {
-  assert.equal(tableOf(result).split('\n'), [
+  const book = new SampleStore();
+  for (const [system, rate] of Object.entries({ ours: 20_000, etcd: 7_000, koa: 40_000 }))
+    book.add(row('sixty-four'), system, rate);
+  for (const [system, ms] of Object.entries({ ours: 130, etcd: 6_100 })) book.add(row('gap', 'ms'), system, ms);
+  assert.equal(tableOf(book.measured()).split('\n'), [
     '                  unit          ours   etcd     koa',
     '---------------------------------------------------',
     'row <sixty-four>  messages/s  20,000  7,000  40,000',

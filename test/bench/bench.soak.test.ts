@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { BenchResult } from '../../tools/bench/engine/result.ts';
+import type { Measured } from '../../tools/bench/engine/book.ts';
 import { until } from '../support/realCluster.ts';
 
 const Bench = suite('npm run bench');
@@ -53,32 +53,18 @@ async function inFolder(use: (folder: string) => Promise<void>): Promise<void> {
   }
 }
 
-Bench('measures a real cluster and produces a table, a JSON file and a chart', async () => {
+Bench('measures a real cluster and produces a table and a JSON file', async () => {
   await inFolder(async (out) => {
     const only = 'versus-single,versus-delivery,failover,million';
-    const args = [
-      '--quick',
-      '--seconds',
-      '0.2',
-      '--messages',
-      '20000',
-      '--systems',
-      'ours',
-      '--clients',
-      '1,64',
-      '--only',
-      only,
-      '--out',
-      out,
-    ];
+    const args = ['--quick', '--only', only, '--out', out];
     const { code, stdout, stderr } = await bench(...args).ended;
     const files = readdirSync(out).sort();
     assert.equal(
       files.map((name) => name.replace(/^bench-[\dT-]+/, '')),
-      ['.json', '.svg'],
+      ['.json'],
       stdout + stderr,
     );
-    const result = JSON.parse(readFileSync(join(out, files[0]!), 'utf8')) as BenchResult;
+    const result = JSON.parse(readFileSync(join(out, files[0]!), 'utf8')) as Measured;
     assert.equal(result.failures, []);
     assert.is(code, 0, stdout + stderr);
     const found = new Set(result.figures.map(({ row, system }) => `${system} ${row}`));
@@ -98,8 +84,7 @@ Bench('measures a real cluster and produces a table, a JSON file and a chart', a
     ])
       assert.ok(found.has(each), `${each} is missing in ${[...found].join(', ')}`);
     assert.ok(result.figures.every(({ median, samples }) => samples.length > 0 && median >= 0));
-    assert.match(stdout, '64 clients, one message each: ours-http');
-    assert.match(readFileSync(join(out, files[1]!), 'utf8'), '</svg>');
+    assert.match(stdout, '64 at a time, one message each: ours-http');
   });
 });
 

@@ -2,11 +2,9 @@
 import { readFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { pictureOf, scaleOf } from '../../tools/bench/engine/picture.ts';
-import { chartFile, chartOf } from '../../tools/bench/publish/chart.ts';
-import { entrantsOf, publishedRows } from '../../tools/bench/publish/rows.ts';
-import { type Saved, savedFile } from '../../tools/bench/publish/saved.ts';
-import { result } from './aResult.ts';
+import { chartFile, chartOf, scaleOf } from '../../tools/bench/publish/chart.ts';
+import { nothingFound, type Saved, savedFile } from '../../tools/bench/publish/saved.ts';
+import { rivals } from '../../tools/bench/publish/tables.ts';
 
 const Picture = suite('bench: chart');
 
@@ -25,23 +23,32 @@ const barsIn = (svg: string): { width: number; fill: string }[] =>
   }));
 
 Picture('has a proportional bar for each result, and renders all labels as text', () => {
-  const svg = pictureOf(result);
+  const found = (figures: Saved['scenarios'][string]['figures']) => ({
+    ...nothingFound,
+    machine: '',
+    commit: '',
+    began: '',
+    seconds: 0,
+    figures,
+  });
+  const svg = chartOf({
+    scenarios: {
+      failover: found({ failover: { ours: [130, 130, 130], etcd: [6_100, 6_100, 6_100] } }),
+      'versus-single': found({
+        'single 64': { ours: [20_000, 18_000, 22_000], etcd: [7_000, 1, 7_000], nats: [40_000, 1, 40_000] },
+      }),
+    },
+  });
   const bars = barsIn(svg);
   const fills = bars.map(({ fill }) => fill);
   assert.equal(
     fills.map((fill) => fills.indexOf(fill)),
-    [0, 1, 2, 0, 1],
+    [0, 1, 0, 1, 4],
   );
-  const [ours, etcd, koa] = bars.map(({ width }) => width);
-  assert.ok(Math.abs(koa! / ours! - 2) < 0.01);
+  const [ours, etcd, nats] = bars.slice(2).map(({ width }) => width);
+  assert.ok(Math.abs(nats! / ours! - 2) < 0.01);
   assert.ok(Math.abs(ours! / etcd! - 20 / 7) < 0.01);
-  for (const words of [
-    'row &lt;sixty-four&gt;',
-    '20,000 (18,000–22,000)',
-    '6,100',
-    'A &amp; B',
-    'ms, logarithmic; shorter is better',
-  ])
+  for (const words of ['64 clients', '20,000 (18,000–22,000)', '6,100', 'ms, logarithmic; shorter is better'])
     assert.match(svg, words);
   assert.match(svg, 'prefers-color-scheme:dark');
   assert.not.match(svg, 'NaN');
@@ -49,17 +56,13 @@ Picture('has a proportional bar for each result, and renders all labels as text'
 
 const read = (file: string): string => readFileSync(new URL(`../../${file}`, import.meta.url), 'utf8');
 
-Picture('that is published matches the saved result, and says if a figure is from a trial run', () => {
+Picture('that is published matches the saved result', () => {
   const saved = JSON.parse(read(savedFile)) as Saved;
   assert.ok(read(chartFile) === chartOf(saved), `${chartFile} differs from ${savedFile}: run npm run bench -- --pages`);
-  const scenarios = { ...saved.scenarios, tls: { ...saved.scenarios.tls!, isTrial: true } };
-  assert.match(chartOf({ ...saved, scenarios }), 'quick trial run');
 });
 
 Picture('that is published has a colour for each system', () => {
-  const saved = JSON.parse(read(savedFile)) as Saved;
-  const systems = new Set(publishedRows.flatMap((row) => entrantsOf(saved, row)));
-  assert.is(new Set(barsIn(read(chartFile)).map(({ fill }) => fill)).size, systems.size);
+  assert.is(new Set(barsIn(read(chartFile)).map(({ fill }) => fill)).size, 1 + Object.keys(rivals).length);
 });
 
 Picture.run();

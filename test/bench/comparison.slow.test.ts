@@ -9,14 +9,16 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { SampleStore } from '../../tools/bench/engine/book.ts';
-import { type Contest, compare, judging, keepsPace, type Side } from '../../tools/bench/engine/compare.ts';
+import { type Contest, compare, type Side } from '../../tools/bench/engine/compare.ts';
 import { ownTick } from '../../tools/bench/engine/stage.ts';
-import { allSteps } from '../../tools/bench/publish/plan.ts';
+import { tables } from '../../tools/bench/publish/tables.ts';
 import { scenarios } from '../../tools/bench/scenarios/index.ts';
-import { readBack, single } from '../../tools/bench/scenarios/plainLog.ts';
+import { single } from '../../tools/bench/scenarios/plainLog.ts';
+import { readBack } from '../../tools/bench/scenarios/streamAppends.ts';
 import { ours } from '../../tools/bench/systems/ours.ts';
 import type { System } from '../../tools/bench/systems/systems.ts';
-import { row, wanted } from './aResult.ts';
+
+const wanted = { runs: 3, seconds: 0.05, warmMs: 20, isQuick: true };
 
 const Comparison = suite('bench: comparison');
 
@@ -59,7 +61,7 @@ Comparison('gives each side a sample for each turn, and goes on after a side or 
   ];
   const { figures, failures, said } = await compared(sides, [{ words: 'first', run: fail }, single(1)]);
   assert.equal(
-    figures.map(({ row, system, samples }) => [row, system, samples.length]),
+    figures.filter(({ row }) => row === 'single 1').map(({ row, system, samples }) => [row, system, samples.length]),
     [
       ['single 1', 'a', 3],
       ['single 1', 'd', 3],
@@ -67,7 +69,7 @@ Comparison('gives each side a sample for each turn, and goes on after a side or 
   );
   assert.equal(
     failures.map(({ system, words }) => `${system}: ${words}`),
-    ['b: broken', 'all: first: broken'],
+    ['b: broken', 'a, d: first: broken'],
   );
   assert.match(said, 'not compared with c: not installed');
   assert.match(said, 'a ÷ d = ');
@@ -84,27 +86,6 @@ Comparison('fails a side that has stored less than it acknowledged', async () =>
   assert.match(failures[0]?.words ?? '', /^reading back: a: [\d,]+ acknowledged, 0 stored$/);
 });
 
-Comparison(
-  'judges a count against another side, even if that is 0, and skips a row that was not measured',
-  async () => {
-    const counting: Contest = {
-      words: 'counting',
-      run: async ({ book }) => {
-        for (const [id, own] of Object.entries({ same: 0, worse: 1 })) {
-          book.add(row(id), 'a', own);
-          book.add(row(id), 'b', 0);
-        }
-      },
-    };
-    const aims = judging(['same', 'worse', 'absent'], ['a', 'b'], keepsPace('low'));
-    const { verdicts } = await compared([{ ...bareSide('a'), skipsWarmUp: true }], [counting, aims]);
-    assert.equal(
-      verdicts.map(({ held }) => held),
-      [true, false],
-    );
-  },
-);
-
 Comparison('gives callers that wake together a tick each', async () => {
   const events: string[] = [];
   const call = async (name: string): Promise<void> => {
@@ -117,17 +98,13 @@ Comparison('gives callers that wake together a tick each', async () => {
   assert.equal(events, ['a', 'end of tick', 'b', 'end of tick']);
 });
 
-Comparison('has each published scenario under a name of its own, and runs only the short ones by default', () => {
-  const names = scenarios.map(({ name }) => name);
-  for (const { scenario } of allSteps) assert.ok(names.includes(scenario), scenario);
-  assert.is(new Set(names).size, names.length);
-  assert.equal(
-    scenarios
-      .filter(({ isLong }) => !isLong)
-      .map(({ name }) => name)
-      .sort(),
-    ['failover', 'million', 'versus-batches', 'versus-delivery', 'versus-single'],
-  );
+Comparison('has exactly the published scenarios, each under a name of its own', () => {
+  const published = new Set(Object.values(tables).flatMap(({ rows }) => rows.map(({ scenario }) => scenario)));
+  assert.equal(scenarios.map(({ name }) => name).sort(), [...published].sort());
+});
+
+Comparison('is planned to take less than 110 minutes in all', () => {
+  assert.ok(scenarios.reduce((sum, { minutes }) => sum + minutes, 0) < 110);
 });
 
 Comparison.run();

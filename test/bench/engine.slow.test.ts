@@ -181,9 +181,7 @@ function aWay(refuses: (port: number) => boolean = () => false): { way: WritePat
   const clients: FakeClient[] = [];
   const way: WritePath = {
     name: 'fake',
-    words: '',
     isSingle: true,
-    peaks: () => [],
     connect: (at, _, told) => {
       const client: FakeClient = { port: at.port, told, sent: [], isClosed: false };
       clients.push(client);

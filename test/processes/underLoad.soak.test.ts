@@ -8,8 +8,8 @@ import * as assert from 'uvu/assert';
 import { connect } from '../../client/node.ts';
 import type { EngineJob } from '../../tools/bench/engine/engine.ts';
 import { LoadProcess } from '../../tools/bench/engine/load.ts';
-import { elections } from '../../tools/bench/engine/own.ts';
 import { allocatedIn } from '../../tools/bench/engine/usage.ts';
+import { elections } from '../../tools/bench/systems/ours.ts';
 import { urlsOf } from '../support/operator.ts';
 import {
   longTimeouts,

@@ -1,4 +1,4 @@
-/** Chromium's options in tests and in the benchmark. With them, it runs as root and makes no requests of its own. */
+/** Chromium's options in tests. With them, it runs as root and makes no requests of its own. */
 export const launchArguments = [
   '--no-sandbox',
   '--disable-gpu',

@@ -30,8 +30,8 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal
 
 /** `under` is a wrapper command, such as a tracer. */
 export class NodeProcess extends LaunchedNode {
-  constructor(env: NodeJS.ProcessEnv, under: readonly string[] = [], script = nodeScript(), node = process.execPath) {
-    super(env, { command: [...under, node, script] });
+  constructor(env: NodeJS.ProcessEnv, under: readonly string[] = [], script = nodeScript()) {
+    super(env, { command: [...under, process.execPath, script] });
     everyChild.add(this.child);
     void this.ended.then(() => everyChild.delete(this.child));
   }
@@ -58,8 +58,6 @@ export class RealNode extends NodeClient {
   readonly #under: readonly string[];
   /** The release for later starts: one of the kept earlier releases, or undefined for the current build. */
   release: string | undefined;
-  /** The executable of Node.js for later starts. Default: the one that runs this process. */
-  executable: string | undefined;
   process: NodeProcess | undefined;
 
   constructor(planned: Omit<PlannedNode, 'finds'>, logDir: string, env: NodeJS.ProcessEnv, under: readonly string[]) {
@@ -83,7 +81,7 @@ export class RealNode extends NodeClient {
 
   start(): void {
     if (this.running) throw new Error(`${this.id} runs already`);
-    this.process = new NodeProcess(this.env, this.#under, this.script, this.executable);
+    this.process = new NodeProcess(this.env, this.#under, this.script);
   }
 
   signal(signal: NodeJS.Signals): void {

@@ -154,23 +154,22 @@ Data('from the docs are found by their surrounding text, and a page that no long
 });
 
 /** The facts, given a saved benchmark result in which overload caused this many elections. */
-function factsWith(elections: number, isTrial = false) {
+function factsWith(elections: number) {
   const scenarios = {
     failover: {
       versions: { etcd: '3.4.23', nats: '2.9.10' },
       figures: { failover: { ours: [1], etcd: [2], nats: [3] } },
     },
     'versus-single': { figures: { 'single 64': { ours: [4], 'ours-http': [5], etcd: [6] } } },
-    overload: { isTrial, values: { percent: 89, elections } },
+    overload: { figures: { 'overload-percent': { ours: [89] }, 'overload-elections': { ours: [elections] } } },
   };
   return factsOf((name) => (name === 'docs/speed.json' ? JSON.stringify({ scenarios }) : file(name)));
 }
 
-Data('about speed come from the saved result, unless that is a trial run', () => {
+Data('about speed come from the saved result', () => {
   const { gapOurs, gapEtcd, gapNats, clients64Ours, clients64OursHttp, clients64Etcd, etcdVersion } = factsWith(0);
   assert.equal([gapOurs, gapEtcd, gapNats, clients64Ours, clients64OursHttp, clients64Etcd], [1, 2, 3, 4, 5, 6]);
   assert.is(etcdVersion, '3.4');
-  assert.is(written(factsWith(0, true).gapOurs!, '0'), '??');
 });
 
 Data('about overload are given only if it caused no election', () => {

@@ -3,22 +3,9 @@ import type { Running, System } from '../systems/systems.ts';
 
 export interface Row {
   readonly id: string;
-  /** The name of the scenario that it belongs to, which is also its panel in the chart. */
-  readonly scenario: string;
   readonly words: string;
   readonly unit: string;
-  readonly best: 'high' | 'low';
 }
-/** Returns a function that makes the rows of one scenario. Their ids and texts start with the given prefixes. */
-export const rowMaker =
-  (scenario: string, idPrefix = '', textPrefix = '') =>
-  (id: string, text: string, unit: string, best: Row['best'] = 'low'): Row => ({
-    id: idPrefix + id,
-    scenario,
-    words: textPrefix + text,
-    unit,
-    best,
-  });
 
 export interface Measurement {
   readonly row: string;
@@ -27,39 +14,19 @@ export interface Measurement {
   readonly min: number;
   readonly max: number;
   readonly samples: readonly number[];
-  /** The load that produced this result, if several were tried. */
+  /** What qualifies the figure, such as that it is only a lower bound. */
   readonly note?: string;
-}
-/** A check that compares one value with a limit. The published tables show only the value. */
-export interface Aim {
-  readonly id: string;
-  readonly value: number;
-  readonly least?: number;
-  readonly most?: number;
-  readonly held: boolean;
-  readonly line: string;
-}
-/** The result of a scenario that either passes or fails. */
-export interface Verdict {
-  readonly scenario: string;
-  readonly system: string;
-  readonly held: boolean;
-  /** One line for each check, with the measured value. */
-  readonly lines: readonly string[];
-  readonly aims?: readonly Aim[];
-  readonly series?: Readonly<Record<string, readonly number[]>>;
 }
 export interface SystemRecord {
   readonly name: string;
   readonly version: string;
   readonly settings: Readonly<Record<string, string>>;
   readonly ackMeans: string;
-  readonly ways: readonly { readonly name: string; readonly words: string }[];
 }
 export interface Measured {
+  readonly systems: readonly SystemRecord[];
   readonly rows: readonly Row[];
   readonly figures: readonly Measurement[];
-  readonly verdicts: readonly Verdict[];
   readonly failures: readonly { readonly scenario: string; readonly system: string; readonly words: string }[];
 }
 
@@ -74,19 +41,12 @@ export function median(samples: readonly number[]): number {
 export class SampleStore {
   readonly #rows = new Map<string, Row>();
   readonly #samples = new Map<string, { row: Row; system: string; samples: number[]; note?: string }>();
-  readonly verdicts: Verdict[] = [];
   readonly failures: { scenario: string; system: string; words: string }[] = [];
-  readonly systems = new Map<string, SystemRecord>();
+  readonly #systems = new Map<string, SystemRecord>();
 
   /** Notes the version and the settings behind a column. */
-  describe(name: string, { ackMeans, ways }: System, { version, settings }: Running): void {
-    this.systems.set(name, {
-      name,
-      version,
-      settings,
-      ackMeans,
-      ways: ways.map(({ name, words }) => ({ name, words })),
-    });
+  describe(name: string, { ackMeans }: System, { version, settings }: Running): void {
+    this.#systems.set(name, { name, version, settings, ackMeans });
   }
 
   add(row: Row, system: string, sample: number, note?: string): void {
@@ -101,6 +61,7 @@ export class SampleStore {
 
   measured(): Measured {
     return {
+      systems: [...this.#systems.values()],
       rows: [...this.#rows.values()],
       figures: [...this.#samples.values()].map(({ row, system, samples, note }) => ({
         row: row.id,
@@ -111,7 +72,6 @@ export class SampleStore {
         samples,
         ...(note !== undefined && { note }),
       })),
-      verdicts: this.verdicts,
       failures: this.failures,
     };
   }

@@ -6,30 +6,37 @@
  *   is the median of the ratios within each round of turns.
  * - After each turn the system finishes its requests and the page cache is flushed, so the next one does not pay for them.
  *
- * A comparison is a list of sides and a list of contests. To add a row, write a Contest (contests.ts has examples) that passes its
- * samples to `record`, and name it in a preset (presets.ts).
+ * A scenario is a list of sides and a list of contests. To add a row, write a Contest that passes its samples to `record`, and name the
+ * row in a table (publish/tables.ts).
  */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { OpenShop } from '../scenarios/shop/shop.ts';
 import type { Endpoint, Load, Running, System } from '../systems/systems.ts';
-import { type Aim, median, type Row } from './book.ts';
-import type { BenchOptions, Described } from './commandLine.ts';
+import { median, type Row } from './book.ts';
 import { LoadProcess } from './load.ts';
-import { VerdictBuilder } from './own.ts';
-import { type Bench, inTurns, pause, perSecond, settleDisk, settleMs, textBytes, warmUpLoad } from './stage.ts';
+import {
+  type Bench,
+  type BenchOptions,
+  fail,
+  inTurns,
+  pause,
+  perSecond,
+  settleDisk,
+  settleMs,
+  textBytes,
+  warmUpLoad,
+} from './stage.ts';
 import { figureWords } from './table.ts';
 
 export interface Side {
   /** The column in the results. */
   readonly name: string;
   readonly system: System;
-  /** The write path for the warm-up and for single messages. */
-  readonly way: string;
+  /** The write path with which the load generator warms it up, and writes single messages. Other sides warm up in their contests. */
+  readonly way?: string;
   /** Replaces `more` in the endpoints that the load generator gets. */
   readonly more?: Readonly<Record<string, string>>;
-  /** The load generator leaves it alone, because its contests have a warm-up of their own. */
-  readonly skipsWarmUp?: boolean;
   /** How it runs the shop application. Default: as this log does. */
   readonly openShop?: OpenShop;
   /** Runs before the warm-up. */
@@ -52,11 +59,29 @@ export interface Contest {
   run(bench: Bench, clusters: readonly Cluster[]): Promise<void>;
 }
 
-/** Measures several systems side by side. */
-export interface Comparison extends Described {
-  sides(wanted: BenchOptions): readonly Side[];
+export interface Scenario {
+  readonly name: string;
+  readonly words: string;
+  /** Its duration on a quiet machine with two cores. */
+  readonly minutes: number;
+  /** The settings of the published figures. Default: 3 runs of 3 seconds. */
+  readonly runs?: number;
+  readonly seconds?: number;
+  /** The names by which `--rows` selects its parts. */
+  readonly rows?: readonly string[];
+  readonly sides: readonly Side[];
+  /** Its sides would disturb each other, so each runs all contests before the next one starts. */
+  readonly isSerial?: boolean;
   contests(wanted: BenchOptions): readonly Contest[];
 }
+
+/** A contest that measures one cluster after the other. */
+export const eachAlone = (words: string, measure: (stage: Bench & Cluster) => Promise<void>): Contest => ({
+  words,
+  async run(bench, clusters) {
+    for (const cluster of clusters) await measure({ ...bench, ...cluster });
+  },
+});
 
 /** A cluster with the load that it gets in one row. */
 export interface Entrant extends Cluster {
@@ -69,69 +94,30 @@ export interface Entrant extends Cluster {
 const ratiosTo = (samples: readonly (readonly number[])[], side: number): number[] =>
   samples[0]!.map((first, turn) => first / samples[side]![turn]!);
 
-type Pair = readonly [side: string, divisor: string];
-export type Limit = Pick<Aim, 'least' | 'most'>;
-
-/** The limit on a ratio to the last release: this build must keep 0.95 of its speed. */
-export const keepsPace = (best: Row['best']): Limit => (best === 'high' ? { least: 0.95 } : { most: 1.05 });
-
-/** The id under which `judgeRatio` saves a ratio. */
-export const aimIdOf = (row: string, [side, divisor]: Pair): string => `${row}: ${side} ÷ ${divisor}`;
-
-/** Judges the median ratio between two sides in a saved row, if both took part. */
-export function judgeRatio({ book, scenario }: Bench, id: string, [side, divisor]: Pair, limit: Limit): void {
-  const { rows, figures } = book.measured();
-  const samples = [side, divisor].flatMap((name) =>
-    figures.filter(({ row, system }) => row === id && system === name).map((figure) => figure.samples),
-  );
-  if (samples.length < 2) return;
-  // Two counts of 0 are equal.
-  const ratio = median(ratiosTo(samples, 1).map((each) => (Number.isNaN(each) ? 1 : each)));
-  const { words } = rows.find((row) => row.id === id)!;
-  const target = limit.least === undefined ? `at most ${limit.most}` : `at least ${limit.least}`;
-  const judge = new VerdictBuilder();
-  const line = `${words}: ${side} ÷ ${divisor} = ${ratio.toFixed(2)}, target ${target}`;
-  judge.aim(aimIdOf(id, [side, divisor]), ratio, limit, line);
-  book.verdicts.push(judge.verdict(scenario, side));
-}
-
-/** Judges rows that the earlier contests have measured. */
-export const judging = (ids: readonly string[], pair: Pair, limit: Limit): Contest => ({
-  words: 'judging the ratios',
-  run: async (bench) => {
-    for (const id of ids) judgeRatio(bench, id, pair, limit);
-  },
-});
-
-/** Saves and prints each side's samples, one from each turn, with the ratio of the first side to it. */
+/**
+ * Saves and prints each side's samples, one from each turn. The ratios of the first side to each other one are saved too, in a row
+ * whose id ends in `ratio`, and in the column of their divisor.
+ */
 export function record(
   { book, say }: Bench,
-  row: Row,
-  sides: readonly { readonly name: string; readonly note?: string }[],
-  samples: readonly (readonly number[])[],
-): void {
-  for (const [i, { name, note }] of sides.entries()) {
-    const own = samples[i]!;
-    for (const sample of own) book.add(row, name, sample, note);
-    const ratio = median(ratiosTo(samples, i));
-    const figure = `${figureWords(median(own), row.unit)} ${row.unit}${note ? ` (${note})` : ''}`;
-    const versus = i > 0 && Number.isFinite(ratio) ? `; ${sides[0]!.name} ÷ ${name} = ${ratio.toFixed(2)}` : '';
-    say(`    ${row.words}: ${name} ${figure}${versus}`);
-  }
-}
-
-/** Like `record`, and also saves the ratios, in a row whose id ends in `ratio`. Each is in the column of its divisor. */
-export function recordWithRatios(
-  bench: Bench,
   row: Row,
   sides: readonly { readonly name: string }[],
   samples: readonly (readonly number[])[],
 ): void {
-  record(bench, row, sides, samples);
-  const ratioRow = { ...row, id: `${row.id} ratio`, words: `${row.words}: ${sides[0]?.name} ÷ this`, unit: '×' };
-  for (const [i, { name }] of sides.entries())
-    if (i > 0) for (const ratio of ratiosTo(samples, i).filter(Number.isFinite)) bench.book.add(ratioRow, name, ratio);
+  const ratioRow = { id: `${row.id} ratio`, words: `${row.words}: ${sides[0]?.name} ÷ this`, unit: '×' };
+  for (const [i, { name }] of sides.entries()) {
+    const own = samples[i]!;
+    for (const sample of own) book.add(row, name, sample);
+    const ratios = i === 0 ? [] : ratiosTo(samples, i).filter(Number.isFinite);
+    for (const ratio of ratios) book.add(ratioRow, name, ratio);
+    const versus = ratios.length > 0 ? `; ${sides[0]!.name} ÷ ${name} = ${median(ratios).toFixed(2)}` : '';
+    say(`    ${row.words}: ${name} ${figureWords(median(own), row.unit)} ${row.unit}${versus}`);
+  }
 }
+
+/** Saves and prints a figure of a side that is measured alone. */
+export const recordAlone = (stage: Bench & Side, row: Row, ...samples: number[]): void =>
+  record(stage, row, [stage], [samples]);
 
 /** How long a system gets to reach its rate before a turn, and to finish its requests after it. */
 const marginMs = ({ batch, window }: Load): number => (batch * window === 1 ? 50 : 150);
@@ -165,7 +151,7 @@ export async function ratesOf(
       const { system, running, way, more, generator, load, bytes = textBytes, isAtFollower } = entrant;
       const { leader, others } = await running.endpoints();
       const at = { ...(isAtFollower ? others[0]! : leader), ...(more && { more }) };
-      await generator.begin(system.name, way, { ...load, at: [at], bytes, patienceMs: 120_000 });
+      await generator.begin(system.name, way!, { ...load, at: [at], bytes, patienceMs: 120_000 });
       if (warmMs > 0) await turn(entrant, warmMs);
     }
     return await inTurns(entrants, turns, (entrant) => turn(entrant, ms));
@@ -178,11 +164,7 @@ export async function ratesOf(
 
 /** Starts the sides, runs the contests, and stops everything. If a side or a contest fails, the others are still measured. */
 export async function compare(bench: Bench, sides: readonly Side[], contests: readonly Contest[]): Promise<void> {
-  const { scenario, book, wanted, say } = bench;
-  const fail = (system: string, words: string): void => {
-    book.failures.push({ scenario, system, words });
-    say(`    failed (${system}): ${words}`);
-  };
+  const { book, wanted, say } = bench;
   const started: Cluster[] = [];
   const warm: Cluster[] = [];
   const start = async (side: Side, folder: string): Promise<void> => {
@@ -193,7 +175,7 @@ export async function compare(bench: Bench, sides: readonly Side[], contests: re
     started.push(cluster);
     book.describe(side.name, side.system, running);
     await side.prepare?.((await running.endpoints()).leader, bench);
-    if (!side.skipsWarmUp)
+    if (side.way)
       await ratesOf(bench, [{ ...cluster, load: warmUpLoad }], { turns: 0, ms: 0, warmMs: 2 * wanted.warmMs });
     warm.push(cluster);
   };
@@ -201,11 +183,13 @@ export async function compare(bench: Bench, sides: readonly Side[], contests: re
     for (const side of sides) {
       const missing = side.system.missing();
       if (missing !== null) say(`    not compared with ${side.name}: ${missing}`);
-      else await start(side, join(bench.folder, side.name)).catch(({ message }: Error) => fail(side.name, message));
+      else
+        await start(side, join(bench.folder, side.name)).catch(({ message }: Error) => fail(bench, side.name, message));
     }
     if (warm.length === 0) return;
+    const names = warm.map(({ name }) => name).join(', ');
     for (const { words, run } of contests)
-      await run(bench, warm).catch(({ message }: Error) => fail('all', `${words}: ${message}`));
+      await run(bench, warm).catch(({ message }: Error) => fail(bench, names, `${words}: ${message}`));
   } finally {
     for (const { generator } of started) await generator.end();
     for (const { running } of started) await running.stop();

@@ -1,10 +1,22 @@
 /** What all scenarios share: their view of a system, and helpers for measuring a load. */
 import { spawnSync } from 'node:child_process';
-import type { Load, Running, System, WritePath } from '../systems/systems.ts';
+import type { Load, Running, System } from '../systems/systems.ts';
 import type { SampleStore } from './book.ts';
-import type { BenchOptions, Described } from './commandLine.ts';
 import type { EngineJob, LoadStats } from './engine.ts';
 import { LoadProcess } from './load.ts';
+
+/** How a scenario is measured. */
+export interface BenchOptions {
+  /** How many times each result is measured. */
+  readonly runs: number;
+  /** The duration of each measurement. */
+  readonly seconds: number;
+  readonly warmMs: number;
+  /** Selects the smallest sizes that still produce every row. */
+  readonly isQuick: boolean;
+  /** Selects parts of the scenarios that name their rows. Default: all. */
+  readonly rows?: readonly string[] | undefined;
+}
 
 /** What a scenario is given. */
 export interface Bench {
@@ -21,18 +33,11 @@ export interface Stage extends Bench {
   readonly system: System;
   readonly running: Running;
 }
-export type Run = (stage: Stage) => Promise<void>;
-/** Measures one system after another, in one run or several. Each run gets a freshly started system in an empty folder. */
-export type Scenario = Described & {
-  /** Default: those of `--systems`. */
-  readonly systems?: readonly System[];
-  /** Chooses among those of `--systems`. Default: the logs. */
-  readonly accepts?: (system: System) => boolean;
-} & ({ readonly run: Run } | { readonly runsOf: (wanted: BenchOptions) => readonly Run[] });
 
-/** A scenario whose parts start their own nodes. Each part gets an empty folder. */
-export interface Standalone extends Described {
-  parts(wanted: BenchOptions): readonly { readonly name: string; run(bench: Bench): Promise<void> }[];
+/** Reports a failure, which ends nothing but makes the exit code 1. */
+export function fail({ scenario, book, say }: Bench, system: string, words: string): void {
+  book.failures.push({ scenario, system, words });
+  say(`    failed (${system}): ${words}`);
 }
 
 export const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
@@ -58,11 +63,11 @@ export const restMs = 2;
 /** Warms up a load, then measures it for `ms`. */
 export async function measured(
   { system, wanted, say }: Stage,
-  way: WritePath,
+  way: string,
   job: EngineJob,
   ms = wanted.seconds * 1000,
 ): Promise<LoadStats> {
-  const load = await LoadProcess.start(system.name, way.name, job);
+  const load = await LoadProcess.start(system.name, way, job);
   try {
     await pause(Math.min(1_000, ms / 2));
     await load.mark();
@@ -72,7 +77,7 @@ export async function measured(
       ...Object.entries(seen.refused).map(([why, count]) => `${count} refused (${why})`),
       ...(seen.lost > 0 ? [`${seen.lost} lost`] : []),
     ];
-    if (troubles.length > 0) say(`    ${way.name}: ${troubles.join(', ')}`);
+    if (troubles.length > 0) say(`    ${way}: ${troubles.join(', ')}`);
     return seen;
   } finally {
     await load.end();

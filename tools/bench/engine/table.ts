@@ -9,16 +9,16 @@ export function figureWords(value: number, unit: string): string {
 }
 
 /** The systems that have results, in the order they were measured. */
-export const systemsIn = ({ figures }: Pick<Measured, 'figures'>): string[] => [
+const systemsIn = ({ figures }: Pick<Measured, 'figures'>): string[] => [
   ...new Set(figures.map(({ system }) => system)),
 ];
 
-export const cellOf = ({ figures }: Pick<Measured, 'figures'>, { id, unit }: Row, system: string): string => {
+const cellOf = ({ figures }: Pick<Measured, 'figures'>, { id, unit }: Row, system: string): string => {
   const figure = figures.find((each) => each.row === id && each.system === system);
   return figure ? figureWords(figure.median, unit) : '';
 };
 
-export function tableOf(measured: Measured): string {
+export function tableOf(measured: Pick<Measured, 'rows' | 'figures'>): string {
   const systems = systemsIn(measured);
   const lines = [
     ['', 'unit', ...systems],

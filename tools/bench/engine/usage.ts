@@ -18,10 +18,6 @@ export const wakeUps = (pid: number): number =>
     return sum + Number(/^voluntary_ctxt_switches:\s+(\d+)/m.exec(status)?.[1] ?? 0);
   }, 0);
 
-/** The bytes that the process has caused to be written to a storage device. */
-export const diskWrittenBytes = (pid: number): number =>
-  Number(/^write_bytes: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1] ?? 0);
-
 /** Linux reports CPU time to programs in hundredths of a second, regardless of the kernel's own tick rate. */
 const tickMs = 10;
 /** The fields of /proc/<pid>/stat (proc(5)) after the name, which may contain any character. */

@@ -1,10 +1,8 @@
 /** Writes a saved result into the pages. Only the text between `<!-- speed:NAME -->` and `<!-- /speed:NAME -->` changes. */
-
-import { allSteps, outdatedIn, steps } from './plan.ts';
-import { figureOf, publishedRows } from './rows.ts';
+import { formatSetting, formatSummary, formatTable } from './markdown.ts';
+import { findEntrants, findFigure } from './outcome.ts';
 import type { Saved } from './saved.ts';
-import { Sheet } from './sheet.ts';
-import { furtherParts, mainParts, summary } from './tables.ts';
+import { tables } from './tables.ts';
 
 function filled(file: string, page: string, parts: Readonly<Record<string, string>>): string {
   return Object.entries(parts).reduce((text, [name, part]) => {
@@ -17,39 +15,32 @@ function filled(file: string, page: string, parts: Readonly<Record<string, strin
 
 /** Returns the new contents of each file. `read` returns the present ones. */
 export function pagesOf(saved: Saved, read: (file: string) => string): Readonly<Record<string, string>> {
+  const formatted = Object.entries(tables).map(([name, table]) => [name, formatTable(saved, table)]);
   const parts = {
-    'docs/speed.md': { ...mainParts(new Sheet(saved)), ...furtherParts(new Sheet(saved)) },
-    'README.md': { table: summary(new Sheet(saved, 'en'), 'en') },
-    'README.es.md': { table: summary(new Sheet(saved, 'es'), 'es') },
+    'docs/speed.md': { setting: formatSetting(saved), ...Object.fromEntries(formatted) },
+    'README.md': { table: formatSummary(saved, 'en') },
+    'README.es.md': { table: formatSummary(saved, 'es') },
   };
   return Object.fromEntries(Object.entries(parts).map(([file, each]) => [file, filled(file, read(file), each)]));
 }
 
-/** A system that has stalled must not pass for one that has lost. */
-const zerosIn = (saved: Saved, scenario: string): string[] =>
-  publishedRows
-    .filter((published) => published.scenario === scenario)
-    .flatMap((published) =>
-      published.systems
-        .filter((system) => figureOf(saved, published, system)?.[0] === 0)
-        .map((system) => `${system} has 0 for ${published.words}`),
-    );
-
-/** The failures, and the figures that the pages need but the result lacks. An optional scenario may be absent as a whole. */
-export function faultsIn(saved: Saved): readonly { readonly scenario: string; readonly words: string }[] {
-  const sheet = new Sheet(saved);
-  mainParts(sheet);
-  furtherParts(sheet);
-  return allSteps.flatMap((step) => {
-    const { scenario } = step;
-    const found = saved.scenarios[scenario];
-    const isRequired = steps.includes(step) && !step.isOptional;
-    if (!found) return isRequired ? [{ scenario, words: 'it has not run' }] : [];
-    const lacking = [...new Set(sheet.lacking.filter((each) => each.scenario === scenario).map(({ row }) => row))];
-    const all =
-      found.failures.length > 0 || lacking.length === 0 || outdatedIn(saved).includes(scenario)
-        ? found.failures
-        : [`no figure for ${lacking.join(', ')}`];
-    return [...all, ...(found.isTrial ? [] : zerosIn(saved, scenario))].map((words) => ({ scenario, words }));
-  });
+/** The figures that the pages need, but that a scenario lacks. A rate of 0 is one: a system that has stalled has not merely lost. */
+function findGaps(saved: Saved, scenario: string): string[] {
+  return Object.values(tables).flatMap((table) =>
+    table.rows
+      .filter((row) => row.scenario === scenario)
+      .flatMap((row) =>
+        findEntrants(saved, table, row).flatMap((system) => {
+          const median = findFigure(saved, row, system)?.[0];
+          if (median === undefined) return `${system} has no figure for ${row.id}`;
+          return median === 0 && row.unit === '/s' ? `${system} has 0 for ${row.id}` : [];
+        }),
+      ),
+  );
 }
+
+/** What is wrong with the saved scenarios: their failures, or else their gaps. */
+export const faultsIn = (saved: Saved): readonly { readonly scenario: string; readonly words: string }[] =>
+  Object.entries(saved.scenarios).flatMap(([scenario, { failures }]) =>
+    (failures.length > 0 ? failures : findGaps(saved, scenario)).map((words) => ({ scenario, words })),
+  );

@@ -4,18 +4,22 @@
  */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import type { PublishOptions } from '../engine/commandLine.ts';
-import { machineOf } from '../engine/machine.ts';
-import type { BenchResult } from '../engine/result.ts';
-import { missingRelease } from '../scenarios/ordinary/embedded.ts';
-import { commandPath } from '../systems/peers/servers.ts';
-import { systemOf } from '../systems/registry.ts';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { type Command, sidesFor } from '../engine/commandLine.ts';
+import type { Scenario } from '../engine/compare.ts';
+import { describeMachine } from '../engine/machine.ts';
 import { chartFile, chartOf } from './chart.ts';
 import { faultsIn, pagesOf } from './pages.ts';
-import { allSteps, optionsOf, overrideWords, runSteps, type Step, steps } from './plan.ts';
-import { type Findings, findingsOf, nothingFound, type Saved, savedFile, savedText } from './saved.ts';
+import {
+  type Findings,
+  findingsOf,
+  nothingFound,
+  type Saved,
+  type SavedScenario,
+  savedFile,
+  savedText,
+} from './saved.ts';
 
 const root = join(import.meta.dirname, '../../../');
 const script = join(import.meta.dirname, '../bench.ts');
@@ -29,13 +33,11 @@ function commitOf(): string {
   return `${git('rev-parse', '--short', 'HEAD')}${changes === '' ? '' : '-dirty'}`;
 }
 
-function whyMissing(name: string): string | null {
-  if (name === 'release checkout') return missingRelease();
-  if (name !== 'weed' && name !== 'chromium') return systemOf(name).missing();
-  return commandPath(name) === undefined ? `${name} is not on the PATH` : null;
-}
+/** A scenario that takes this many times its expected duration is taken to hang. */
+const patience = 3;
 
-async function runInProcess(args: readonly string[], out: string, seconds: number): Promise<Findings | undefined> {
+/** Runs the command in a process of its own. If that crashes, or is still running after `seconds`, the findings say so. */
+export async function runInProcess(args: readonly string[], out: string, seconds: number): Promise<Findings> {
   mkdirSync(out, { recursive: true });
   const child = spawn(process.execPath, [script, ...args, '--out', out], { stdio: ['ignore', 'inherit', 'inherit'] });
   const interrupt = (): boolean => child.kill('SIGINT'); // It then stops its nodes and removes their data.
@@ -49,24 +51,23 @@ async function runInProcess(args: readonly string[], out: string, seconds: numbe
     for (const timer of timers) clearTimeout(timer);
   });
   const file = readdirSync(out).find((name) => name.endsWith('.json'));
-  if (file !== undefined) return findingsOf(JSON.parse(readFileSync(join(out, file), 'utf8')) as BenchResult);
-  if (child.killed) return undefined;
-  throw new Error(`its process ended without a result (${signal ?? `exit code ${code}`})`);
+  if (file !== undefined) return findingsOf(JSON.parse(readFileSync(join(out, file), 'utf8')));
+  const why = child.killed
+    ? `it did not finish within ${seconds} s`
+    : `its process ended without a result (${signal ?? `exit code ${code}`})`;
+  return { ...nothingFound, failures: [why] };
 }
 
-/** Rewrites the pages from the saved result. Returns the exit code, which is 1 if that result is incomplete. */
-export function writePages(): number {
-  if (!existsSync(join(root, savedFile))) {
-    complain(`${savedFile} does not exist. Create it with --publish.`);
-    return 1;
-  }
-  const saved = JSON.parse(read(savedFile)) as Saved;
-  for (const [file, text] of Object.entries({ ...pagesOf(saved, read), [chartFile]: chartOf(saved) })) {
-    writeFileSync(join(root, file), text);
-    say(`wrote ${file}`);
-  }
-  for (const { scenario, isOptional } of steps)
-    if (isOptional && !saved.scenarios[scenario]) say(`${scenario} was left out. Add it: --publish --only ${scenario}`);
+function write(folder: string, file: string, text: string): void {
+  mkdirSync(dirname(join(folder, file)), { recursive: true });
+  writeFileSync(join(folder, file), text);
+  say(`wrote ${join(folder, file)}`);
+}
+
+/** Writes the pages of a result below a folder. Returns the exit code, which is 1 if a scenario has failed or is incomplete. */
+export function writePages(saved: Saved = JSON.parse(read(savedFile)), folder = root): number {
+  for (const [file, text] of Object.entries({ ...pagesOf(saved, read), [chartFile]: chartOf(saved) }))
+    write(folder, file, text);
   const faults = faultsIn(saved);
   for (const { scenario, words } of faults) complain(`${scenario} failed: ${words}`);
   const failed = [...new Set(faults.map(({ scenario }) => scenario))];
@@ -74,45 +75,31 @@ export function writePages(): number {
   return failed.length > 0 ? 1 : 0;
 }
 
-/** Returns the exit code. A check that does not hold is a result like any other, and does not change it. */
-export async function publish({ only, isTrial, overrides, dir, out }: PublishOptions): Promise<number> {
-  const chosen = only ? allSteps.filter(({ scenario }) => only.includes(scenario)) : steps;
-  const missing = [...new Set(chosen.flatMap(({ needs = [] }) => needs))].flatMap((name) => whyMissing(name) ?? []);
-  for (const why of missing) complain(`nothing was measured: ${why}`);
-  if (missing.length > 0) return 1;
+/** Returns the exit code. A trial run changes no file of the project. */
+export async function publish(chosen: readonly Scenario[], command: Command): Promise<number> {
+  const { isQuick, systems, dir, out } = command;
+  const missing = new Set(
+    chosen.flatMap((scenario) => sidesFor(scenario, command)).flatMap(({ system }) => system.missing() ?? []),
+  );
+  if (missing.size > 0 && !isQuick) {
+    for (const why of missing) complain(`nothing was measured: ${why}`);
+    return 1;
+  }
 
-  mkdirSync(dir, { recursive: true });
-  const [commit, beganAt] = [commitOf(), Date.now()];
-  const folder = join(out, `publish-${new Date(beganAt).toISOString().slice(0, 19).replaceAll(':', '-')}`);
-  const earlier = only && existsSync(join(root, savedFile)) ? (JSON.parse(read(savedFile)) as Saved) : undefined;
-  const machine = machineOf(dir);
-  const isElsewhere =
-    earlier && (['cpu', 'cores', 'node'] as const).some((key) => earlier.machine[key] !== machine[key]);
-  const scenarios = { ...earlier?.scenarios };
-  let stepBeganAt = beganAt;
-  await runSteps(chosen, {
-    say,
-    elapsed: () => (Date.now() - beganAt) / 1000,
-    run: (step: Step, seconds: number) => {
-      stepBeganAt = Date.now();
-      const args = ['--only', step.scenario, ...optionsOf(step, isTrial, overrides).split(' '), '--dir', dir];
-      return runInProcess(args, join(folder, step.scenario), seconds);
-    },
-    save: (step, found) => {
-      scenarios[step.scenario] = {
-        options: optionsOf(step, isTrial, overrides),
-        ...(Object.keys(overrides).length > 0 && { overrides: overrideWords(overrides) }),
-        ...(step.method && { method: step.method }),
-        ...(isElsewhere && { machine }),
-        commit,
-        began: new Date(stepBeganAt).toISOString(),
-        seconds: Math.round((Date.now() - stepBeganAt) / 1000),
-        isTrial,
-        ...(found instanceof Error ? { ...nothingFound, failures: [found.message] } : found),
-      };
-      writeFileSync(join(root, savedFile), savedText({ machine: earlier?.machine ?? machine, scenarios }));
-    },
-  });
-  say(`saved ${savedFile} after ${((Date.now() - beganAt) / 60_000).toFixed(1)} min; all samples are in ${folder}`);
-  return writePages();
+  const setting = { machine: describeMachine(dir), commit: commitOf() };
+  const folder = join(out, `publish-${new Date().toISOString().slice(0, 19).replaceAll(':', '-')}`);
+  const target = isQuick ? folder : root;
+  const scenarios: Record<string, SavedScenario> = isQuick ? {} : JSON.parse(read(savedFile)).scenarios;
+  for (const [i, { name, minutes }] of chosen.entries()) {
+    const minutesLeft = chosen.slice(i).reduce((sum, each) => sum + each.minutes, 0);
+    say(`[${i + 1}/${chosen.length}] ${name}${isQuick ? '' : `; about ${minutesLeft} min to go`}`);
+    const began = new Date();
+    const args = ['--only', name, '--systems', systems.join(), '--dir', dir, ...(isQuick ? ['--quick'] : [])];
+    const findings = await runInProcess(args, join(folder, name), patience * 60 * minutes);
+    const seconds = Math.round((Date.now() - began.getTime()) / 1000);
+    scenarios[name] = { ...setting, began: began.toISOString(), seconds, ...findings };
+    write(target, savedFile, savedText({ scenarios }));
+  }
+  say(`all samples are in ${folder}`);
+  return writePages({ scenarios }, target);
 }

@@ -6,16 +6,16 @@
  * spread over all three nodes, and keep sending while they get no responses, so the gap ends as soon as any node takes a write again.
  * This log's nodes restart before each fault, because a node that keeps failing would stay a follower.
  */
-import type { Row } from '../engine/book.ts';
+import { type Cluster, eachAlone, recordAlone, type Scenario } from '../engine/compare.ts';
 import type { EngineJob } from '../engine/engine.ts';
 import { LoadProcess } from '../engine/load.ts';
-import { measured, pause, type Scenario, type Stage, textBytes, times, warmUpLoad, words } from '../engine/stage.ts';
-import type { Running, WritePath } from '../systems/systems.ts';
+import { type Bench, measured, pause, type Stage, textBytes, times, warmUpLoad } from '../engine/stage.ts';
+import { systemOf } from '../systems/registry.ts';
+import type { Running } from '../systems/systems.ts';
 
-const gapRow = (id: string, text: string): Row => ({ id, scenario: 'failover', words: text, unit: 'ms', best: 'low' });
-const crashRow = gapRow('failover', 'kill -9 of the leader: longest gap in acknowledged writes');
-const returnRow = gapRow('handover', 'the old leader returns (and leads again): longest gap');
-const silenceRow = gapRow('silence', 'the leader falls silent: longest gap in acknowledged writes');
+const crashRow = { id: 'failover', words: 'longest gap after kill -9 of the leader', unit: 'ms' };
+const returnRow = { id: 'handover', words: 'longest gap when the old leader returns', unit: 'ms' };
+const silenceRow = { id: 'silence', words: 'longest gap when the leader falls silent', unit: 'ms' };
 /** How long to keep measuring after the leader is lost and after it returns. This covers any leader change that follows. */
 const afterMs = 3_000;
 
@@ -34,64 +34,59 @@ async function acknowledging(load: LoadProcess): Promise<void> {
  * The load under which gaps are measured: 1,000 writes per second, spread over all nodes. A client's window holds all that it sends
  * in the two seconds for which it waits for a node. With a full window, it would stop sending, and we would measure that wait.
  */
-export async function steadyJob(running: Running): Promise<EngineJob> {
+async function steadyJob(running: Running): Promise<EngineJob> {
   const { leader, others } = await running.endpoints();
   return { at: [leader, ...others], clients: 9, window: 256, batch: 1, bytes: textBytes, rate: 1_000 };
 }
 
-/** Returns the longest gap in the load during a step and the `watchMs` after it. */
-async function measureGap(load: LoadProcess, step: () => Promise<void>, watchMs: number): Promise<number> {
+/** Returns the longest gap in the load during a step and after it. */
+async function measureGap(load: LoadProcess, step: () => Promise<void>): Promise<number> {
   await load.mark();
   await step();
-  await pause(watchMs);
+  await pause(afterMs);
   await acknowledging(load);
   return (await load.look()).longestGapMs;
 }
 
-/** Kills the leader and brings it back. Returns the longest gap in the load during each step and the `watchMs` after it. */
-export async function crashAndMend(running: Running, load: LoadProcess, watchMs: number) {
-  const crashMs = await measureGap(load, running.crashLeader!, watchMs);
-  return { crashMs, returnMs: await measureGap(load, running.mend!, watchMs) };
-}
-
 /** Runs a trial with a load of its own, because the clients of an earlier one have left the node that failed. */
-async function underLoad<T>(
+async function underLoad(
   { system, running }: Stage,
-  way: WritePath,
-  trial: (load: LoadProcess) => Promise<T>,
-): Promise<T> {
+  way: string,
+  trial: (load: LoadProcess) => Promise<void>,
+): Promise<void> {
   await running.forgetCrashes?.();
-  const load = await LoadProcess.start(system.name, way.name, await steadyJob(running));
+  const load = await LoadProcess.start(system.name, way, await steadyJob(running));
   try {
     await pause(2_000);
     await acknowledging(load);
-    return await trial(load);
+    await trial(load);
   } finally {
     await load.end();
+  }
+}
+
+async function loseLeader(stage: Bench & Cluster): Promise<void> {
+  const { system, running, wanted } = stage;
+  const way = system.ways.find(({ isSingle }) => isSingle)!.name;
+  const { leader } = await running.endpoints();
+  await measured(stage, way, { ...warmUpLoad, at: [leader], bytes: textBytes }, 2 * wanted.warmMs);
+  for (const _ of times(wanted.runs)) {
+    await underLoad(stage, way, async (load) => {
+      recordAlone(stage, crashRow, await measureGap(load, running.crashLeader!));
+      recordAlone(stage, returnRow, await measureGap(load, running.mend!));
+    });
+    await underLoad(stage, way, async (load) => {
+      recordAlone(stage, silenceRow, await measureGap(load, running.silenceLeader!));
+    });
+    await running.mend!();
   }
 }
 
 export const failover: Scenario = {
   name: 'failover',
   words: 'the leader is killed or falls silent under steady load: longest gap in acknowledged writes',
-  accepts: ({ ways }) => ways.length > 0,
-  run: async (stage) => {
-    const { system, running, book, wanted, say } = stage;
-    const way = system.ways.find(({ isSingle }) => isSingle);
-    const { silenceLeader, mend } = running;
-    if (!running.crashLeader || !silenceLeader || !mend || !way) return;
-    const { leader } = await running.endpoints();
-    await measured(stage, way, { ...warmUpLoad, at: [leader], bytes: textBytes }, 2 * wanted.warmMs);
-    for (const _ of times(Math.max(wanted.runs, wanted.rounds))) {
-      const { crashMs, returnMs } = await underLoad(stage, way, (load) => crashAndMend(running, load, afterMs));
-      book.add(crashRow, system.name, crashMs);
-      book.add(returnRow, system.name, returnMs);
-      say(`    gap ${words(crashMs)} ms after kill -9, ${words(returnMs)} ms when it came back`);
-
-      const silenceMs = await underLoad(stage, way, (load) => measureGap(load, silenceLeader, afterMs));
-      await mend();
-      book.add(silenceRow, system.name, silenceMs);
-      say(`    gap ${words(silenceMs)} ms when it fell silent`);
-    }
-  },
+  minutes: 10,
+  isSerial: true,
+  sides: ['ours', 'rabbitmq', 'etcd', 'nats'].map((name) => ({ name, system: systemOf(name) })),
+  contests: () => [eachAlone('losing the leader', loseLeader)],
 };

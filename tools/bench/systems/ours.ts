@@ -8,7 +8,6 @@ import type { RealNode } from '../../harness/realNode.ts';
 import { until } from '../../harness/waiting.ts';
 import { said } from '../engine/machine.ts';
 import { comparedRelease } from '../scenarios/badDays/libraries.ts';
-import { conditional, toStreams } from './streamWays.ts';
 import { type Endpoint, numbersIn, type Running, type Shape, type System, textOf, type WritePath } from './systems.ts';
 import { httpSpeaker, post, socketSpeaker, tcpClient, textFrame } from './wires.ts';
 
@@ -25,19 +24,11 @@ const prepared = (shape: Shape, make: (n: number) => Buffer): ((n: number) => Bu
   return () => bytes;
 };
 
-/** Uses fewer messages if they are large, because having too many megabytes in flight only causes queueing. */
-const inBatch = (count: number, bytes: number): number => (bytes > 500 ? count / 4 : count);
-
+/** HTTP/1.1 with keep-alive: POST / with JSON; POST /messages with NDJSON. */
 const http: WritePath = {
   name: 'http',
-  words: 'HTTP/1.1 with keep-alive: POST / with JSON; POST /messages with NDJSON',
   isSingle: true,
   isBatched: true,
-  peaks: (bytes) => [
-    { clients: 4, window: 2, batch: inBatch(512, bytes) },
-    { clients: 8, window: 2, batch: inBatch(256, bytes) },
-    { clients: 8, window: 2, batch: inBatch(1024, bytes) },
-  ],
   connect: (at, shape, told) => {
     const encode = prepared(shape, (n) =>
       shape.batch === 1
@@ -48,34 +39,41 @@ const http: WritePath = {
   },
 };
 
+/** WebSocket /append: one text frame per message, or NDJSON frames. */
 const socket: WritePath = {
   name: 'socket',
-  words: 'WebSocket /append: one text frame per message, or NDJSON frames',
   isSingle: true,
-  peaks: (bytes) => [
-    { clients: 4, window: inBatch(256, bytes), batch: 1 },
-    { clients: 8, window: inBatch(512, bytes), batch: 1 },
-    ...(bytes > 500 ? [{ clients: 8, window: 512, batch: 1 }] : []),
-    { clients: 4, window: 16, batch: inBatch(64, bytes) },
-    { clients: 4, window: 4, batch: inBatch(512, bytes) },
-    { clients: 8, window: 4, batch: inBatch(512, bytes) },
-  ],
   connect: (at, shape, told) => {
     const encode = prepared(shape, (n) => textFrame(shape.batch === 1 ? textOf(n, shape.bytes) : linesOf(n, shape)));
     return tcpClient(at, socketSpeaker(shape.batch === 1 ? '/append' : '/append?format=ndjson', encode), told);
   },
 };
 
-/** Each connection gets a new session. Nothing is resumed here, and a repeated key would not create a new message. */
+/**
+ * Each connection gets a new session. Nothing is resumed here, and a repeated key would not create a new message.
+ * WebSocket /append?session=…: one text frame per message, each with its own Idempotency-Key.
+ */
 const session: WritePath = {
   name: 'session',
-  words: 'WebSocket /append?session=…: one text frame per message, each with its own Idempotency-Key',
   isSingle: false,
-  peaks: () => [],
   connect: (at, shape, told) => {
     const encode = prepared(shape, (n) => textFrame(textOf(n, shape.bytes)));
     const name = randomBytes(8).toString('hex');
     return tcpClient(at, socketSpeaker(`/append?session=${name}`, encode), told);
+  },
+};
+
+export const roomOf = (index: number): string => `rooms/${index}`;
+
+/** POST /v1/stream/NAME, to `at.more.streams` streams in turn. Every message holds the number of its stream. */
+const toStreams: WritePath = {
+  name: 'streams',
+  isSingle: false,
+  connect: (at, { bytes }, told) => {
+    const streams = Number(at.more?.streams);
+    const encode = (n: number): Buffer =>
+      post(`/v1/stream/${roomOf(n % streams)}`, 'application/json', `{"message":"${textOf(n % streams, bytes)}"}`);
+    return tcpClient(at, httpSpeaker(encode), told);
   },
 };
 
@@ -119,14 +117,23 @@ function readAll(at: Endpoint): Promise<number> {
   });
 }
 
-/** A node with millions of streams takes long to start. One that has exited is reported by the wait after this one. */
+/** A node with a large log takes long to start. One that has exited is reported by the wait after this one. */
 const startMs = 600_000;
 const hasStarted = async (node: RealNode): Promise<true | undefined> =>
   !node.running || (await node.health())?.status === 200 || undefined;
 
 /** Exposes the cluster for scenarios that only apply to this log. */
-export interface OwnRunning extends Running {
+interface OwnRunning extends Running {
   readonly cluster: ProcessCluster;
+}
+
+export const clusterOf = (running: Running): ProcessCluster => (running as OwnRunning).cluster;
+
+/** The sum of the elections that the running nodes have seen. */
+export async function elections({ nodes }: ProcessCluster): Promise<number> {
+  let sum = 0;
+  for (const node of nodes.filter(({ running }) => running)) sum += Number((await node.metrics()).leader_elections);
+  return sum;
 }
 
 /** `best` is the node that leads when all nodes are up. It defaults to the highest id. */
@@ -154,8 +161,8 @@ export async function startOurs(
     await cluster.end();
     throw error;
   }
-  const reopen = async (signal: NodeJS.Signals = 'SIGTERM'): Promise<number> => {
-    await Promise.all(cluster.nodes.map((node) => node.kill(signal)));
+  const reopen = async (): Promise<number> => {
+    await Promise.all(cluster.nodes.map((node) => node.kill('SIGTERM')));
     crashes = 0;
     const beganAt = performance.now();
     cluster.start();
@@ -177,7 +184,7 @@ export async function startOurs(
   let crashed: RealNode | undefined;
   return {
     cluster,
-    version: said('git', 'rev-parse', '--short', 'HEAD') || 'unknown',
+    version: options.release ?? (said('git', 'rev-parse', '--short', 'HEAD') || 'unknown'),
     settings: { FSYNC: 'always', LOG_LEVEL: 'info', ...env } as Record<string, string>,
     folders: cluster.nodes.map(({ dataDir }) => dataDir),
     endpoints: async () => {
@@ -215,30 +222,21 @@ export async function startOurs(
 export const ours = {
   name: 'ours',
   ackMeans: 'a majority has it on disk (fdatasync), in the same order on every node',
-  ways: [http, socket, session, toStreams, conditional],
+  ways: [http, socket, session, toStreams],
   missing: () => null,
   start: (folder) => startOurs(folder),
   tail,
   readAll,
 } satisfies System;
 
-/** This log as a cluster of one, for scenarios that measure a node's own disk or memory. */
-export const oneNode: System = { ...ours, start: (folder) => startOurs(folder, { nodes: 1 }) };
-
-/** The nodes of the release that the scenarios for jobs compare with. It has no write path, so it takes part in no others. */
-export const comparedReleaseNodes = (options: ClusterOptions = {}): System => ({
-  name: comparedRelease,
-  ackMeans: ours.ackMeans,
-  ways: [],
-  missing: ours.missing,
-  start: async (folder) => ({
-    ...(await startOurs(folder, { ...options, release: comparedRelease })),
-    version: comparedRelease,
-  }),
+/** This log with other settings than its defaults. */
+export const oursWith = (options: ClusterOptions): System => ({
+  ...ours,
+  start: (folder) => startOurs(folder, options),
 });
 
-/** The same nodes, for scenarios that also write to them without the library. */
-export const writableReleaseNodes: System = {
-  ...ours,
-  start: (folder) => startOurs(folder, { release: comparedRelease }),
-};
+/** The nodes of the last release. They take part only in the scenarios for jobs and workflows, and only if `--systems` names them. */
+export const comparedReleaseNodes = (options: ClusterOptions = {}): System => ({
+  ...oursWith({ ...options, release: comparedRelease }),
+  name: comparedRelease,
+});

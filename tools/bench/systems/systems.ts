@@ -81,14 +81,10 @@ export interface Load {
 export interface WritePath {
   /** A short name, unique within its system. */
   readonly name: string;
-  /** A description for the report, such as 'POST /, keep-alive'. */
-  readonly words: string;
   /** Whether to use it in scenarios where each client has one message in flight. */
   readonly isSingle: boolean;
   /** Whether to use it in scenarios where a request carries 16, 64 or 512 messages. */
   readonly isBatched?: boolean;
-  /** Candidate loads for peak throughput, given the message size. All are tried, and the best one counts. */
-  readonly peaks: (bytes: number) => readonly Load[];
   connect(at: Endpoint, shape: Shape, told: ClientCallbacks): Client;
 }
 
@@ -130,15 +126,11 @@ export interface Running {
   mend?(): Promise<void>;
   /** Makes the next crash count as the first, for a system in which a node that keeps crashing stays a follower. */
   forgetCrashes?(): Promise<void>;
-  /** Stops all nodes and restarts them on their data. Resolves with the milliseconds until a write succeeds. Default: SIGTERM. */
-  reopen?(signal?: NodeJS.Signals): Promise<number>;
+  /** Stops all nodes and restarts them on their data. Resolves with the milliseconds until a write succeeds. */
+  reopen?(): Promise<number>;
   /** Kills all the system's processes by pid, whatever state they are in. */
   stop(): Promise<void>;
 }
-
-/** The candidates for a system's peak throughput, over all its write paths. */
-export const peakLoads = ({ ways }: System, bytes: number): { readonly way: string; readonly load: Load }[] =>
-  ways.flatMap(({ name, peaks }) => peaks(bytes).map((load) => ({ way: name, load })));
 
 /** The width of the message number in a message's text. */
 const digits = 12;

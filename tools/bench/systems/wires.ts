@@ -65,7 +65,7 @@ const joined = (rest: Buffer | undefined, chunk: Buffer): Buffer =>
 
 // ------------------------------------------------------------------------------------------------------------ HTTP
 
-export const postHead = (path: string, type: string, length: number): string =>
+const postHead = (path: string, type: string, length: number): string =>
   `POST ${path} HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: ${type}\r\nContent-Length: ${length}\r\n\r\n`;
 
 export function post(path: string, type: string, body: string): Buffer {
@@ -81,11 +81,8 @@ const retryHeader = /\r\nretry-after: *(\d+)/i;
 /** After a response with this header, the server ignores further requests (RFC 9112 §9.6). */
 const closeHeader = /\r\nconnection: *close/i;
 
-/**
- * Expects responses in request order, with Content-Length unless they are 204. Any status other than 2xx is a refusal. `onHead`
- * gets the head of each successful response.
- */
-export function httpSpeaker(encode: (n: number) => Buffer, onHead?: (head: string) => void): ClientCodec {
+/** Expects responses in request order, with Content-Length unless they are 204. Any status other than 2xx is a refusal. */
+export function httpSpeaker(encode: (n: number) => Buffer): ClientCodec {
   let rest: Buffer | undefined;
   /** The bytes still missing from an incomplete body. */
   let missing = 0;
@@ -106,10 +103,8 @@ export function httpSpeaker(encode: (n: number) => Buffer, onHead?: (head: strin
       const whole = end + 4 + Number(length);
       const isDone = head.charCodeAt(9) === 50; // "HTTP/1.1 2xx"
       if (!isDone && whole > bytes.length) break; // The reason is in the body.
-      if (isDone) {
-        done++;
-        onHead?.(head);
-      } else {
+      if (isDone) done++;
+      else {
         refused++;
         const code = codeMember.exec(bytes.toString('latin1', end, whole))?.[1];
         const retry = retryHeader.test(head) ? 'with Retry-After' : '';

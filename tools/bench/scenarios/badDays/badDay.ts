@@ -1,8 +1,8 @@
 /**
  * A bad day is something that goes wrong for a queue, and the figures that say what it cost.
  *
- * To add one, write a BadDay in a file of its own, and name it in index.ts. Its rows then appear in the results and in the
- * published table. One that loads the machine would disturb the others, and belongs in scale/.
+ * To add one, write a BadDay in a file of its own, and name it in index.ts. Its rows then appear in the results.
+ * One that loads the machine would disturb the others, and belongs in scale/.
  */
 import type { Row } from '../../engine/book.ts';
 import type { Scene } from './scene.ts';
@@ -20,14 +20,9 @@ export interface BadDay<Id extends string = string> {
   /** It is part of the names of its queues and the ids of its rows. */
   readonly id: string;
   readonly words: string;
-  /** By default, a lower figure is better. */
-  readonly rows: Readonly<Record<Id, Pick<Row, 'words' | 'unit'> & Partial<Pick<Row, 'best'>>>>;
-  /** The rows that must be no worse than with the compared release. */
-  readonly judged: readonly Id[];
+  readonly rows: Readonly<Record<Id, Pick<Row, 'words' | 'unit'>>>;
   /** How many jobs the queue holds when `run` begins. */
   jobs(sizes: Sizes): number;
   /** It must end within a bounded time, however badly the system does. */
   run(scene: Scene): Promise<Record<Id, Finding>>;
 }
-
-export const rowIdOf = (day: BadDay, row: string, tries: number): string => `bad-days ${day.id} ${row} ${tries}`;

@@ -1,8 +1,8 @@
 /**
  * Jobs on BullMQ, with the settings that come nearest to ours.
  *
- * It has the same `attempts` and `backoff`, its default `lockDuration` and `stalledInterval` of 30 s, and a `maxStalledCount` of 1 for one
- * try and 9 for ten. In a deploy, it calls `cancelAllJobs()` after the timeout, and the handler calls `moveToWait`, which costs no attempt.
+ * It has the same `attempts` and `backoff`, its default `lockDuration` and `stalledInterval` of 30 s, and a `maxStalledCount` of one less
+ * than the tries. In a deploy, it calls `cancelAllJobs()` after the timeout, and the handler calls `moveToWait`, which costs no attempt.
  */
 import { Job, Queue, QueueEvents, WaitingError, Worker } from 'bullmq';
 import { Redis } from 'ioredis';

@@ -18,7 +18,6 @@ export const deploys: BadDay<'lost' | 'dead' | 'gap'> = {
     dead: { words: 'jobs that died', unit: '' },
     gap: { words: 'longest wait of a stopped job', unit: 'ms' },
   },
-  judged: ['lost', 'dead', 'gap'],
   jobs: ({ concurrency }) => concurrency,
   async run(scene) {
     const { sizes, runs, queue, settings } = scene;

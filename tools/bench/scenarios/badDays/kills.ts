@@ -71,18 +71,16 @@ function backlogFor(kills: number, sizes: Sizes): number {
 }
 
 const rows = {
-  before: { words: 'the rate before', unit: 'jobs/s', best: 'high' },
-  ratio: { words: 'the rate after ÷ before', unit: '×', best: 'high' },
+  before: { words: 'the rate before', unit: 'jobs/s' },
+  ratio: { words: 'the rate after ÷ before', unit: '×' },
   dead: { words: 'healthy jobs that died', unit: '' },
   recovery: { words: 'until the interrupted jobs are done or dead', unit: 's' },
 } as const;
-const judged = ['ratio', 'dead', 'recovery'] as const;
 
 export const oneKill: BadDay<keyof typeof rows> = {
   id: 'one-kill',
   words: 'one kill',
   rows,
-  judged,
   jobs: (sizes) => backlogFor(1, sizes),
   async run(scene) {
     const { at, victims, rateBefore } = await killFirst(scene);
@@ -94,7 +92,6 @@ export const twoKills: BadDay<keyof typeof rows | 'twice'> = {
   id: 'two-kills',
   words: 'two kills',
   rows: { twice: { words: 'jobs that both kills hit', unit: '' }, ...rows },
-  judged,
   jobs: (sizes) => backlogFor(2, sizes),
   async run(scene) {
     const first = await killFirst(scene);

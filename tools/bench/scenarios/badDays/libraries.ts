@@ -4,7 +4,7 @@ import * as releases from '../../../harness/releases.ts';
 import type { JobLibrary } from './library.ts';
 import { ourJobs } from './ourJobs.ts';
 
-/** The release whose speed jobs and workflows must keep. It is also the name of its side, and of its system. */
+/** The release with which jobs and workflows can be compared. It is also the name of its side, and of its system. */
 export const comparedRelease = releases.lastRelease;
 
 /** Loads the version of this log's library that belongs to a side's nodes. */

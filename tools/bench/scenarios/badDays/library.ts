@@ -43,7 +43,6 @@ export interface JobWorker {
 }
 
 export interface JobLibrary {
-  /** With `customFetch`, a library that can speak HTTP sends all its requests through that. */
-  open(settings: QueueSettings, customFetch?: typeof fetch): JobQueue;
+  open(settings: QueueSettings): JobQueue;
   work(settings: QueueSettings, handle: Handler): JobWorker;
 }

@@ -1,7 +1,6 @@
 /** Jobs on `log.queue()`. The caller chooses the version of the library. */
 import type { Connect } from '../../../../client/host.ts';
 import type { Endpoint } from '../../systems/systems.ts';
-import { metric } from '../workflows/metric.ts';
 import { type JobLibrary, pageLength } from './library.ts';
 
 /** A stall of the nodes should show in the figures, and not end the measurement. */
@@ -9,12 +8,16 @@ const observerTimeoutMs = 120_000;
 
 const urlOf = ({ host, port }: Endpoint): string => `http://${host}:${port}`;
 
+/** A node's heap and buffers. */
+async function allocatedBytes(node: Endpoint): Promise<number> {
+  const text = await (await fetch(`${urlOf(node)}/metrics`, { headers: { accept: 'text/plain' } })).text();
+  const samples = text.matchAll(/^dlog_(?:heap_used|external_memory)_bytes (.+)$/gm);
+  return samples.reduce((sum, [, bytes]) => sum + Number(bytes), 0);
+}
+
 export const ourJobs = (connect: Connect): JobLibrary => ({
-  open({ addresses, name }, customFetch) {
-    const log = connect(addresses.map(urlOf), {
-      timeoutMs: observerTimeoutMs,
-      ...(customFetch && { fetch: customFetch }),
-    });
+  open({ addresses, name }) {
+    const log = connect(addresses.map(urlOf), { timeoutMs: observerTimeoutMs });
     const queue = log.queue<number>(name);
     return {
       add: async (jobs) => (await queue.addAll(jobs)).map(({ id }) => id),
@@ -37,7 +40,7 @@ export const ourJobs = (connect: Connect): JobLibrary => ({
         for await (const _ of queue.jobs({ state })) if (++count === pageLength) break;
         return count;
       },
-      memoryBytes: () => metric(addresses[0], /^dlog_(heap_used|external_memory)_bytes /),
+      memoryBytes: () => allocatedBytes(addresses[0]),
       close: () => log.close(),
     };
   },

@@ -15,12 +15,11 @@ export const poison: BadDay<'dead' | 'caught' | 'runs' | 'healthy' | 'total'> = 
   words: 'a poison job',
   rows: {
     dead: { words: 'healthy jobs that died', unit: '' },
-    caught: { words: 'poison jobs that died', unit: '', best: 'high' },
+    caught: { words: 'poison jobs that died', unit: '' },
     runs: { words: 'runs of the poison job', unit: '' },
     healthy: { words: 'until the last healthy job is done', unit: 's' },
     total: { words: 'until all jobs are done or dead', unit: 's' },
   },
-  judged: ['dead', 'caught', 'healthy', 'total'],
   jobs: ({ jobsWithPoison }) => jobsWithPoison,
   async run(scene) {
     const { sizes, runs, queue } = scene;

@@ -1,14 +1,14 @@
 /**
- * Runs bad days that mostly wait. A *case* is one day on one system with one number of tries, and has a queue of its own. The cases
+ * Runs bad days that mostly wait. A *case* is one day on one system, and has a queue of its own. The cases
  * of a day run at the same time. A *lane* is a list of days that run one after another, beside the other lanes.
  */
 import type { Cluster, Contest } from '../../engine/compare.ts';
-import { type Bench, pause, settleDisk, times, words } from '../../engine/stage.ts';
+import { type Bench, fail, pause, settleDisk, times, words } from '../../engine/stage.ts';
 import { figureWords } from '../../engine/table.ts';
-import { type BadDay, type Finding, lowerBoundNote, rowIdOf } from './badDay.ts';
+import { type BadDay, type Finding, lowerBoundNote } from './badDay.ts';
 import { libraryOf } from './libraries.ts';
 import { Scene } from './scene.ts';
-import { fullSizes, quickSizes, type Sizes, triesCompared } from './sizes.ts';
+import { fullSizes, quickSizes, type Sizes, tries } from './sizes.ts';
 
 const progressEveryMs = 30_000;
 /** Each lane begins this many leases after the one before it, so that their busy beginnings do not compete for the cores. */
@@ -18,45 +18,41 @@ export type Lane = readonly BadDay[];
 
 interface Case {
   readonly day: BadDay;
-  readonly tries: number;
   readonly side: string;
   readonly scene: Scene;
 }
 type Findings = Readonly<Record<string, Finding>>;
 
-const titleOf = ({ day, tries }: Case): string => `${day.words}, tries ${tries}`;
 const numberIn = (found: Finding): number => (typeof found === 'number' ? found : found.atLeast);
 const noteOn = (found: Finding): string | undefined => (typeof found === 'number' ? undefined : lowerBoundNote);
 
-async function caseOf(day: BadDay, tries: number, { name: side, running }: Cluster, sizes: Sizes): Promise<Case> {
+async function caseOf(day: BadDay, { name: side, running }: Cluster, sizes: Sizes): Promise<Case> {
   const { leader, others } = await running.endpoints();
   const addresses = [leader, ...others] as const;
   const { concurrency, leaseMs, backoffMs } = sizes;
-  const settings = { addresses, name: `${day.id}-${tries}`, tries, concurrency, leaseMs, backoffMs };
+  const settings = { addresses, name: day.id, tries, concurrency, leaseMs, backoffMs };
   const queue = (await libraryOf(side)).open(settings);
-  return { day, tries, side, scene: new Scene(side, queue, settings, sizes) };
+  return { day, side, scene: new Scene(side, queue, settings, sizes) };
 }
 
 /** Prints a case's figures as soon as it has them. If it fails, the other cases go on. */
-async function play({ scenario, book, say }: Bench, one: Case): Promise<Findings | undefined> {
+async function play(bench: Bench, one: Case): Promise<Findings | undefined> {
   try {
     const findings = await one.day.run(one.scene);
     for (const [id, { words: text, unit }] of Object.entries(one.day.rows)) {
       const figure = [noteOn(findings[id]!), figureWords(numberIn(findings[id]!), unit), unit].filter(Boolean);
-      say(`    ${titleOf(one)}: ${text}: ${one.side} ${figure.join(' ')}`);
+      bench.say(`    ${one.day.words}: ${text}: ${one.side} ${figure.join(' ')}`);
     }
     return findings;
   } catch (error) {
-    const text = `${titleOf(one)}: ${(error as Error).message}`;
-    book.failures.push({ scenario, system: one.side, words: text });
-    say(`    failed (${one.side}): ${text}`);
+    fail(bench, one.side, `${one.day.words}: ${(error as Error).message}`);
     return undefined;
   }
 }
 
-function save({ scenario, book }: Bench, one: Case, findings: Findings): void {
-  for (const [id, { words: text, unit, best = 'low' }] of Object.entries(one.day.rows)) {
-    const row = { id: rowIdOf(one.day, id, one.tries), scenario, words: `${titleOf(one)}: ${text}`, unit, best };
+function save({ book }: Bench, one: Case, findings: Findings): void {
+  for (const [id, { words: text, unit }] of Object.entries(one.day.rows)) {
+    const row = { id: `bad-days ${one.day.id} ${id}`, words: `${one.day.words}: ${text}`, unit };
     book.add(row, one.side, numberIn(findings[id]!), noteOn(findings[id]!));
   }
 }
@@ -93,9 +89,7 @@ export const sideBySide = (lanes: readonly Lane[]): Contest => ({
     const sizes = bench.wanted.isQuick ? quickSizes : fullSizes;
     const cases: Case[] = [];
     try {
-      for (const day of lanes.flat())
-        for (const tries of triesCompared)
-          for (const cluster of clusters) cases.push(await caseOf(day, tries, cluster, sizes));
+      for (const day of lanes.flat()) for (const cluster of clusters) cases.push(await caseOf(day, cluster, sizes));
       // All queues are filled first, because that would disturb a rate that is being measured.
       bench.say(`    filling ${cases.length} queues`);
       for (const { day, scene } of cases) await scene.queue.add(times(day.jobs(sizes)));

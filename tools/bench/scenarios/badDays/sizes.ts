@@ -43,5 +43,5 @@ export const quickSizes: Sizes = {
   jobsWithPoison: 100,
 };
 
-/** Every bad day runs once with each of these limits on a job's tries. */
-export const triesCompared: readonly number[] = [1, 10];
+/** A queue's default. */
+export const tries = 10;

@@ -1,8 +1,7 @@
-/** The process that adds jobs, runs them and awaits their results. Every library but those of pg-boss and RabbitMQ has its default settings. */
+/** The process that adds jobs, runs them and awaits their results. Every library but that of pg-boss has its default settings. */
 import { randomUUID } from 'node:crypto';
 import { EventEmitter, once } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
-import { pathToFileURL } from 'node:url';
 import type { Log } from '../../../../client/node.ts';
 import { libraryOf } from '../../../harness/releases.ts';
 import type { Endpoint } from '../../systems/systems.ts';
@@ -14,7 +13,7 @@ export type Role = keyof typeof roles;
 export interface Request {
   readonly count: number;
   readonly perSecond?: number;
-  /** Only the sides with a bundle can also start a workflow's worker, an instance that waits, and a schedule. */
+  /** Only `openLog` can also start a workflow's worker, an instance that waits, and a schedule. */
   readonly hasWorkflow?: boolean;
 }
 /** The milliseconds from the call of `add` until it resolved, and until the job's result arrived. */
@@ -79,48 +78,18 @@ async function onBoss(): Promise<Add> {
   };
 }
 
-/** The worker acknowledges a job once its result is confirmed, and the caller gets that result from a second queue. */
-async function onRabbit(): Promise<Add> {
-  const { connectTo, quorumQueue } = await import('../../systems/peers/rabbitmq.ts');
-  const { publish } = await import('../shop/rabbitShop.ts');
-  const leader = servers.at(-1)!;
-  const publisher = await (await connectTo(leader)).createConfirmChannel();
-  const consumer = await (await connectTo(leader)).createChannel();
-  await consumer.prefetch(100);
-  const consume = async <Value>(queue: string, handle: (value: Value) => unknown): Promise<void> => {
-    await publisher.assertQueue(queue, quorumQueue);
-    await consumer.consume(queue, async (message) => {
-      if (message === null) throw new Error(`RabbitMQ cancelled the consumer of ${queue}`);
-      await handle(JSON.parse(message.content.toString()));
-      consumer.ack(message);
-    });
-  };
-  const results = new EventEmitter();
-  await consume<{ id: string; result: string }>('results', ({ id, result }) => results.emit(id, result));
-  await consume<{ id: string; mail: Mail }>('mails', async ({ id, mail }) =>
-    publish(publisher, 'results', { id, result: await send(mail) }),
-  );
-  return async (mail) => {
-    const id = randomUUID();
-    const arrived = new Promise((resolve) => results.once(id, resolve));
-    await publish(publisher, 'mails', { id, mail });
-    return { result: () => arrived };
-  };
-}
+let embeddedLog: Log<string> | undefined;
 
-const bundle = (name: string) => import(`${pathToFileURL(servers[0].more!.checkout!)}/dist/library/${name}.mjs`);
-let bundledLog: Log<string> | undefined;
-
-async function onBundle(): Promise<Add> {
-  const log: Log<string> = await (await bundle('index')).openLog({ dir: servers[0].more!.dir! });
-  bundledLog = log;
-  return onOurLog(log);
+async function onOpenLog(): Promise<Add> {
+  const { openLog } = await import('../../../../server/index.ts');
+  embeddedLog = await openLog({ dir: servers[0].more!.dir! });
+  return onOurLog(embeddedLog);
 }
 
 async function startWorkflow(log: Log<string>): Promise<void> {
   const hourMs = 3_600_000;
   const { createMachine } = await import('xstate');
-  const { workflows }: typeof import('../../../../client/xstate.ts') = await bundle('xstate');
+  const { workflows } = await import('../../../../client/xstate.ts');
   const machine = createMachine({ initial: 'waiting', states: { waiting: { after: { [hourMs]: 'over' } }, over: {} } });
   const reminders = workflows(log, 'reminders', machine, { version: 'v1' });
   reminders.work();
@@ -131,11 +100,7 @@ async function startWorkflow(log: Log<string>): Promise<void> {
 const roles = {
   ours: async () => onOurLog((await import('../../../../client/node.ts')).connect(urls)),
   [comparedRelease]: async () => onOurLog((await libraryOf(comparedRelease)).connect(urls)),
-  openLog: async () =>
-    onOurLog(await (await import('../../../../server/index.ts')).openLog({ dir: servers[0].more!.dir! })),
-  'bundled openLog': onBundle,
-  [`bundled openLog ${comparedRelease}`]: onBundle,
-  rabbitmq: onRabbit,
+  openLog: onOpenLog,
   bullmq: onBull,
   'pg-boss': onBoss,
 };
@@ -143,7 +108,7 @@ const ready = roles[role]!();
 
 async function answer({ count, perSecond, hasWorkflow }: Request): Promise<Timing[]> {
   const add = await ready;
-  if (hasWorkflow) await startWorkflow(bundledLog!);
+  if (hasWorkflow) await startWorkflow(embeddedLog!);
   const timings: Timing[] = [];
   const startedAt = performance.now();
   await inParallel(64, count, async (n) => {

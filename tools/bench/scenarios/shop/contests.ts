@@ -6,19 +6,12 @@
  * job until the last invoice is durable. Then each order must have exactly one.
  *
  * Each call and each handler first waits for a `setImmediate`, so no two share a tick, just as two web requests do not.
- *
- * Three more scenarios vary the conditions, with 64 callers or a concurrency of 64:
- *
- * - `application-backlog` appends 48 MiB after each backlog, which is then in no node's cache. Billing begins 5 s later.
- * - `application-conflicts` makes every tenth append fail with `OFFSET_CONFLICT`, and counts all calls.
- * - `application-limits` bills with `limit` and `tenantLimit` set but never reached. It then limits a group to 1,000 messages a second,
- *   and fails if more ever start in a second (rateLimit.ts).
  */
 import { median } from '../../engine/book.ts';
-import { type Cluster, type Contest, recordWithRatios } from '../../engine/compare.ts';
+import { type Cluster, type Contest, record } from '../../engine/compare.ts';
 import { type Bench, inTurns, ownTick, pause, restMs, settleDisk } from '../../engine/stage.ts';
 import type { Running } from '../../systems/systems.ts';
-import { conflictingShop, limitedShop, ourShop } from './ourShop.ts';
+import { ourShop } from './ourShop.ts';
 import { type Books, Counter, inParallel, orderOf, type Shop } from './shop.ts';
 import { cpuWords, type Spent, stopwatch, totalCpuMs } from './stopwatch.ts';
 
@@ -66,7 +59,7 @@ async function turnsOf({ wanted }: Bench, clusters: readonly Cluster[], measure:
 }
 
 /** What each unit of a row counts. */
-const nouns = { 'orders/s': 'order', 'jobs/s': 'job', 'calls/s': 'call', ms: 'order' } as const;
+const nouns = { 'orders/s': 'order', 'jobs/s': 'job', ms: 'order' } as const;
 
 /** Also saves the CPU time for each order, in a row whose id ends in `cpu`. */
 export function contest(
@@ -78,20 +71,19 @@ export function contest(
 ): Contest {
   const run = async (bench: Bench, clusters: readonly Cluster[]): Promise<void> => {
     const { scenario, say } = bench;
-    const row = { id: `${scenario} ${id}`, scenario, words, unit, best: unit === 'ms' ? 'low' : 'high' } as const;
+    const row = { id: `${scenario} ${id}`, words, unit };
     const results = await turnsOf(bench, clusters, measure, warmOrders);
     const samples = results.map((own) => own.map(({ figure }) => figure));
-    recordWithRatios(bench, row, clusters, samples);
+    record(bench, row, clusters, samples);
     const noun = nouns[unit];
-    const cpuRow = {
-      id: `${row.id} cpu`,
-      scenario,
-      words: `${words}: CPU time per ${noun}`,
-      unit: 'µs',
-      best: 'low',
-    } as const;
+    const cpuRow = { id: `${row.id} cpu`, words: `${words}: CPU time per ${noun}`, unit: 'µs' };
+    record(
+      bench,
+      cpuRow,
+      clusters,
+      results.map((own) => own.map((turn) => (1000 * totalCpuMs(turn)) / turn.count)),
+    );
     for (const [i, own] of results.entries()) {
-      for (const turn of own) bench.book.add(cpuRow, clusters[i]!.name, (1000 * totalCpuMs(turn)) / turn.count);
       const orders = own.reduce((sum, { count }) => sum + count, 0);
       say(`      ${clusters[i]!.name}: ${cpuWords(own, orders, noun)}`);
     }
@@ -138,7 +130,6 @@ export const billBacklog =
   (concurrency: number): Measure =>
   async (books, count, running) => {
     await inParallel(256, count, (id) => books.place(orderOf(id)));
-    await books.afterBacklog?.();
     const jobs = new Counter();
     let spent: (() => Spent) | undefined;
     const billing = await books.bill(concurrency, () => {
@@ -180,8 +171,7 @@ const wakeIdleWorker: Measure = async (books, count, running) => {
   return turn;
 };
 
-export const wake = (id = 'wake', where = ''): Contest =>
-  contest(id, `from placing an order to its handler, idle${where}, p50`, 'ms', wakeIdleWorker);
+export const wake: Contest = contest('wake', 'from placing an order to its handler, idle, p50', 'ms', wakeIdleWorker);
 
 /** Places and bills orders before the first row, so that every side's code is optimized, whatever that side has done before. */
 export const warmUp: Contest = {
@@ -192,26 +182,3 @@ export const warmUp: Contest = {
     await turnsOf({ ...bench, wanted }, clusters, billBacklog(64));
   },
 };
-
-/** Both columns take their turns on the same cluster. The rate counts all calls, including those that are refused. */
-export const placeWithConflicts: Contest = {
-  words: 'place orders with conflicts',
-  run: (bench, [cluster]) =>
-    place(64).run(bench, [
-      { ...cluster!, name: 'conflicts', openShop: conflictingShop },
-      { ...cluster!, name: 'no-conflicts' },
-    ]),
-};
-
-/** Both columns take their turns on the same cluster. */
-export const billWithLimits: Contest = {
-  words: 'bill orders with tenants and limits',
-  run: (bench, [cluster]) =>
-    bill(64).run(bench, [
-      { ...cluster!, name: 'limits', openShop: limitedShop },
-      { ...cluster!, name: 'no-limits' },
-    ]),
-};
-
-export const placing: readonly Contest[] = [place(64), place(1)];
-export const billing: readonly Contest[] = [bill(64), bill(8), bill(1), wake()];

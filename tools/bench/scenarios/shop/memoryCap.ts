@@ -6,15 +6,15 @@
  * 5,000 jobs are waiting. So the rate is that of jobs that are both added and run.
  */
 import { connect } from '../../../../client/node.ts';
-import { MemoryCaps } from '../../../harness/memoryCaps.ts';
-import { clusterOf, elections, VerdictBuilder } from '../../engine/own.ts';
-import { pause, restMs, type Scenario, type Stage, times, words } from '../../engine/stage.ts';
+import { MemoryCaps, obstacleToCaps } from '../../../harness/memoryCaps.ts';
+import { type Cluster, eachAlone, recordAlone, type Scenario } from '../../engine/compare.ts';
+import { type Bench, pause, restMs, times, words } from '../../engine/stage.ts';
 import { peakResidentMiB, residentMiB } from '../../engine/usage.ts';
-import { ours, startOurs } from '../../systems/ours.ts';
+import { clusterOf, elections, ours, startOurs } from '../../systems/ours.ts';
 import type { Running } from '../../systems/systems.ts';
 import { type Order, orderOf } from './shop.ts';
 
-const scenario = 'memory-cap';
+const fullMinutes = 10;
 const capMiB = 512;
 const callers = 64;
 const maxBacklog = 5_000;
@@ -26,9 +26,9 @@ async function startCapped(folder: string): Promise<Running> {
   return { ...running, stop: () => running.stop().then(() => caps.dispose()) };
 }
 
-async function run(stage: Stage): Promise<void> {
-  const { minutes = 20 } = stage.wanted;
-  const cluster = clusterOf(stage);
+async function run(stage: Bench & Cluster): Promise<void> {
+  const minutes = stage.wanted.isQuick ? 0.1 : fullMinutes;
+  const cluster = clusterOf(stage.running);
   const electionsBefore = await elections(cluster);
   const log = connect(cluster.nodes.map(({ port }) => `http://127.0.0.1:${port}`));
   const orders = log.queue<Order, number>('orders');
@@ -58,28 +58,26 @@ async function run(stage: Stage): Promise<void> {
     await pause(beganAt + 1000 * ++seconds - performance.now());
   }
   isOver = true;
-
-  const judge = new VerdictBuilder();
-  const rate = jobs.run / seconds;
-  judge.look(areAllUp(), `every node survives under a cap of ${capMiB} MiB`);
-  for (const node of cluster.nodes.filter(({ running }) => !running))
-    judge.tell(`node ${node.id} ended with ${JSON.stringify(await node.process?.ended)}: ${node.process?.stderr}`);
-  judge.look(!failure, `no call fails${failure ? `: ${failure.message}` : ''}`);
-  judge.aim('minutes', seconds / 60, { least: minutes }, `the queue ran for ${seconds} s`);
-  judge.aim('rate', rate, { least: 1 }, `${words(rate)} jobs/s`);
-  judge.aim('memoryMiB', peakMiB, {}, `peak memory of a node: ${words(peakMiB)} MiB`);
-  if (areAllUp()) {
-    const seen = (await elections(cluster)) - electionsBefore;
-    judge.aim('elections', seen, {}, `${seen} elections, counted by each node that saw them`);
-  }
-  stage.book.verdicts.push(judge.verdict(scenario, ours.name));
   await log.close({ timeoutMs: 5_000 });
+
+  const ended = cluster.nodes.find(({ running }) => !running);
+  if (ended)
+    throw new Error(
+      `node ${ended.id} ended after ${seconds} s with ${JSON.stringify(await ended.process?.ended)}: ${ended.process?.stderr}`,
+    );
+  if (failure) throw failure;
+  const save = (id: string, text: string, unit: string, value: number): void =>
+    recordAlone(stage, { id: `memory-cap ${id}`, words: text, unit }, value);
+  save('minutes', 'all nodes ran for', 'min', minutes);
+  save('rate', 'jobs', 'jobs/s', jobs.run / seconds);
+  save('memory', 'peak memory of a node', 'MiB', peakMiB);
+  save('elections', 'elections, counted by each node that saw them', '', (await elections(cluster)) - electionsBefore);
 }
 
 export const memoryCap: Scenario = {
-  name: scenario,
-  words: `a queue at full speed for 20 minutes, with each node in a cgroup of ${capMiB} MiB (needs root and cgroup v1)`,
-  isLong: true,
-  systems: [{ ...ours, start: startCapped }],
-  run,
+  name: 'memory-cap',
+  words: `a queue at full speed, with each node in a cgroup of ${capMiB} MiB (needs root and cgroup v1)`,
+  minutes: fullMinutes,
+  sides: [{ name: ours.name, system: { ...ours, start: startCapped, missing: () => obstacleToCaps() ?? null } }],
+  contests: () => [eachAlone('a queue under a memory cap', run)],
 };

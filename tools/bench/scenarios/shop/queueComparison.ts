@@ -13,27 +13,25 @@
  *   only by a prefetch of 100, or 200 at a concurrency of 100.
  */
 
-import { type Comparison, type Contest, judging, keepsPace, type Side } from '../../engine/compare.ts';
+import type { Contest, Scenario, Side } from '../../engine/compare.ts';
 import { wantsRow } from '../../engine/stage.ts';
 import { comparedReleaseNodes, ours } from '../../systems/ours.ts';
 import { postgres } from '../../systems/peers/postgres.ts';
 import { rabbitmq } from '../../systems/peers/rabbitmq.ts';
 import { loneRedis } from '../../systems/peers/redis.ts';
 import type { System } from '../../systems/systems.ts';
-import { comparedRelease, connectOf } from '../badDays/libraries.ts';
+import { connectOf } from '../badDays/libraries.ts';
 import { age } from './ageing.ts';
 import { billBacklog, contest, placeEach, placeInBulk, warmUp } from './contests.ts';
 import { bossQueueShop, bullQueueShop, fillQueue, queueShop } from './queueShop.ts';
 import { rabbitShop } from './rabbitShop.ts';
 
-/** The rows have a warm-up of their own, and do not use the load generator. */
-const sideOf = (system: System): Side => ({ name: system.name, system, way: 'none', skipsWarmUp: true });
-
 /** Each version of this log runs with its own library, and gets the same past. */
 function versionOf(system: System): Side {
   const openShop = queueShop(() => connectOf(system.name));
   return {
-    ...sideOf(system),
+    name: system.name,
+    system,
     openShop,
     async prepare(leader, bench) {
       await age(leader, bench);
@@ -45,15 +43,15 @@ function versionOf(system: System): Side {
 const sides: readonly Side[] = [
   versionOf(ours),
   versionOf(comparedReleaseNodes()),
-  { ...sideOf(rabbitmq), openShop: rabbitShop },
+  { name: 'rabbitmq', system: rabbitmq, openShop: rabbitShop },
   {
-    ...sideOf(loneRedis),
+    system: loneRedis,
     name: 'bullmq',
     openShop: bullQueueShop,
     prepare: (leader, bench) => fillQueue(bullQueueShop, leader, bench),
   },
   {
-    ...sideOf(postgres),
+    system: postgres,
     name: 'pg-boss',
     openShop: bossQueueShop,
     prepare: (leader, bench) => fillQueue(bossQueueShop, leader, bench),
@@ -67,7 +65,7 @@ const sides: readonly Side[] = [
 const addAlone: Contest = {
   words: 'add, 1 caller',
   run: (bench, clusters) => {
-    const warmCalls = bench.wanted.warmMs < 1_000 ? 10 : 5_000;
+    const warmCalls = bench.wanted.isQuick ? 10 : 5_000;
     return contest('place 1', addAlone.words, 'jobs/s', placeEach(1), warmCalls).run(bench, clusters);
   },
 };
@@ -81,30 +79,16 @@ const rows: Readonly<Record<string, Contest>> = {
   'add-all': contest('place all', 'addAll, 1,000 jobs a call', 'jobs/s', placeInBulk(1_000)),
 };
 
-const working = ['queue bill 10', 'queue bill 100'];
-const aims: readonly Contest[] = [
-  judging(
-    ['queue place 1', 'queue place 64', 'queue place all', ...working],
-    [ours.name, comparedRelease],
-    keepsPace('high'),
-  ),
-  judging(working, [ours.name, 'bullmq'], { least: 1.3 }),
-  judging(working, [ours.name, rabbitmq.name], { least: 1 }),
-  judging(['queue place 64'], [ours.name, rabbitmq.name], { least: 1.3 }),
-  ...[rabbitmq.name, 'bullmq', 'pg-boss'].map((rival) =>
-    judging(['queue place all'], [ours.name, rival], { least: 1 }),
-  ),
-];
-
-export const queueComparison: Comparison = {
+export const queueComparison: Scenario = {
   name: 'queue',
-  words: `a queue's add, work and addAll, on an aged log and with cleanup, beside ${comparedRelease}, RabbitMQ, BullMQ and pg-boss`,
-  isLong: true,
+  words: "a queue's add, work and addAll, on an aged log and with cleanup, beside RabbitMQ, BullMQ and pg-boss",
+  minutes: 10,
+  runs: 5,
+  seconds: 1,
   rows: Object.keys(rows),
-  sides: ({ systems }) => sides.filter(({ system }) => system === ours || systems.includes(system.name)),
+  sides,
   contests: (wanted) => [
     warmUp,
     ...Object.entries(rows).flatMap(([name, row]) => (wantsRow(wanted, name) ? [row] : [])),
-    ...aims,
   ],
 };

@@ -159,9 +159,9 @@ export const bossQueueShop: OpenShop = async ([server]) => {
 
 const ordersPerFill = 1_000;
 
-/** Runs as many jobs through the queue as it keeps, unless the options say otherwise. */
+/** Runs as many jobs through the queue as it keeps. */
 export async function fillQueue(openShop: OpenShop, leader: Endpoint, { wanted, say }: Bench): Promise<void> {
-  const { jobs = wanted.isQuick ? 1_000 : keptJobs } = wanted;
+  const jobs = wanted.isQuick ? 1_000 : keptJobs;
   const beganAt = performance.now();
   const shop = await openShop([leader]);
   try {

@@ -15,8 +15,6 @@ export interface Books {
   place(order: Order): Promise<unknown>;
   /** Places many orders in one call, if the library has such a call. */
   placeAll?(orders: readonly Order[]): Promise<unknown>;
-  /** Runs after a backlog has been placed and before it is billed, and is not timed. */
-  afterBacklog?(): Promise<void>;
   /** Starts a worker that awaits `got` with each order, and then writes its invoice. */
   bill(concurrency: number, got: (order: Order) => Promise<void>): Promise<Billing>;
   /** The order ids of all stored invoices. */

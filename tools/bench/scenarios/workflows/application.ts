@@ -1,14 +1,13 @@
 /**
  * The process that starts the workflows, runs them and awaits their results. Each side has its own, because DBOS uses
- * AsyncLocalStorage, which slows down every promise in a process. For slow tasks, the caller and the worker are two such processes.
+ * AsyncLocalStorage, which slows down every promise in a process.
  */
 import { once } from 'node:events';
 import { Agent, type IncomingMessage, request } from 'node:http';
 import { createServer } from 'node:http2';
 import type { AddressInfo } from 'node:net';
-import { setTimeout as pause } from 'node:timers/promises';
 import type { WorkflowContext } from '@restatedev/restate-sdk';
-import { assign, createMachine, fromPromise, setup } from 'xstate';
+import { assign, fromPromise, setup } from 'xstate';
 import { connect } from '../../../../client/node.ts';
 import { stepQueue } from '../../../../client/steps/index.ts';
 import { workflows } from '../../../../client/xstate.ts';
@@ -18,21 +17,17 @@ import { comparedRelease } from '../badDays/libraries.ts';
 import { inParallel } from '../shop/shop.ts';
 
 export type Role = keyof typeof roles;
-export interface Settings {
-  readonly maxAtOnce: number;
-  /** How long each task waits. Default: it returns at once. */
-  readonly taskMs?: number;
-  /** The process leaves the tasks to another one. Only this log's roles support that. */
-  readonly isOnlyCaller?: boolean;
+/** Asks for some workflows to run. The reply is the milliseconds that they took. */
+export interface Request {
+  readonly count: number;
+  readonly atOnce: number;
 }
-/** Each request is for some workflows to run, or 'heap'. The reply is the milliseconds they took, or the heap's size in MiB. */
-export type Request = { readonly count: number; readonly atOnce: number } | 'heap';
 
 const role = process.argv[2] as Role;
 const server: Endpoint = JSON.parse(process.argv[3]!);
-const { maxAtOnce, taskMs = 0, isOnlyCaller }: Settings = JSON.parse(process.argv[4]!);
+const maxAtOnce = Number(process.argv[4]);
 const address = `${server.host}:${server.port}`;
-const task = async (n: number): Promise<number> => (taskMs > 0 ? pause(taskMs, n + 1) : n + 1);
+const task = async (n: number): Promise<number> => n + 1;
 type RunWorkflow = (id: string, input: number) => Promise<unknown>;
 const checked =
   (run: RunWorkflow): RunWorkflow =>
@@ -60,10 +55,8 @@ function onOurLog(library = { connect, workflows }): RunWorkflow {
     states: { first: step('second'), second: step('third'), third: step('done'), done: { type: 'final' } },
     output: ({ context }) => context.n,
   });
-  const name = taskMs > 0 ? 'slowSteps' : 'steps'; // Every process numbers its instances from 0.
-  const flows = library.workflows(library.connect(`http://${address}`), name, machine, { version: 'v1' });
-  // With the default concurrency, slow tasks would mostly wait for a slot.
-  if (!isOnlyCaller) flows.work(taskMs > 0 ? { concurrency: maxAtOnce } : {});
+  const flows = library.workflows(library.connect(`http://${address}`), 'steps', machine, { version: 'v1' });
+  flows.work();
   return checked((id, input) => flows.start(id, input).then(() => flows.result(id)));
 }
 
@@ -144,15 +137,6 @@ async function onRestateOverHttp(): Promise<RunWorkflow> {
   });
 }
 
-/** These instances are only started. Each then waits for a day. */
-function waiting(): RunWorkflow {
-  const states = { waiting: { after: { 86400000: 'done' } }, done: { type: 'final' } } as const;
-  const machine = createMachine({ initial: 'waiting', states });
-  const flows = workflows(connect(`http://${address}`), 'waiting', machine, { version: 'v1' });
-  flows.work();
-  return (id) => flows.start(id);
-}
-
 const roles = {
   ours: onOurLog,
   steps: asJobsWithSteps,
@@ -160,16 +144,11 @@ const roles = {
   restate: onRestate,
   restateOverHttp: onRestateOverHttp,
   dbos: onDbos,
-  waiting,
 };
 const ready = roles[role]();
 let started = 0;
 
 async function answer(request: Request): Promise<number> {
-  if (request === 'heap') {
-    globalThis.gc!();
-    return process.memoryUsage().heapUsed / 2 ** 20;
-  }
   const run = await ready;
   const beganAt = performance.now();
   await inParallel(request.atOnce, request.count, (n) => run(`${started++}`, n));

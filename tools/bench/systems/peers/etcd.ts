@@ -6,7 +6,6 @@
  */
 import { join } from 'node:path';
 import { freePort } from '../../../harness/ports.ts';
-import { accountsPrefix, newAccount } from '../streamWays.ts';
 import {
   type Client,
   type ClientCallbacks,
@@ -72,12 +71,6 @@ export const putRequest = (key: string, value: string): Buffer => Buffer.concat(
 /** A transaction without conditions. */
 export const putsRequest = (puts: readonly Buffer[]): Buffer =>
   Buffer.concat(puts.map((put) => field(2, field(2, put)))); // success: request_put
-/** A transaction that puts the value only if the key has this version. A missing key has version 0. */
-const swapRequest = (key: string, version: number, value: string): Buffer =>
-  Buffer.concat([
-    field(1, Buffer.concat([field(3, key), numberField(4, version)])),
-    putsRequest([putRequest(key, value)]),
-  ]);
 export const rangeRequest = (from: Buffer, limit: number): Buffer =>
   Buffer.concat([field(1, from), field(2, '\0'), numberField(3, limit), numberField(7, 1)]); // To the end; serializable.
 const watchAll = field(1, Buffer.concat([field(1, '\0'), field(2, '\0')]));
@@ -158,71 +151,14 @@ function writer(at: Endpoint, { bytes, batch, numbered }: Shape, told: ClientCal
   };
 }
 
-/** Each client has its own key, and swaps in the values 0, 1, 2… It needs a window of 1. */
-function swapper(at: Endpoint, { bytes }: Shape, told: ClientCallbacks): Client {
-  const { connection, clients } = share(at, told);
-  const key = newAccount();
-  let version = 0;
-  let parts: Buffer[] = [];
-  const heard: CallHeard = {
-    data: (part) => parts.push(part),
-    ended(why) {
-      const response = Buffer.concat(parts).subarray(5); // Skip gRPC's length prefix.
-      parts = [];
-      if (!clients.has(told)) return;
-      if (why !== undefined || fieldOf(response, 2)[0] !== 1) return told.refused(1, why ?? 'the comparison failed');
-      version++;
-      told.done(1);
-    },
-  };
-  return {
-    send: () => connection.call(transact, swapRequest(key, version, textOf(version, bytes)), heard),
-    close() {
-      clients.delete(told);
-      if (clients.size === 0) connection.close();
-    },
-  };
-}
-
-/** Counts the swaps that `swapper` has made, and checks that each key's value matches its version. */
-export async function countSwaps(at: Endpoint): Promise<number> {
-  const connection = new GrpcConnection(at);
-  const page = await connection
-    .ask('/etcdserverpb.KV/Range', rangeRequest(Buffer.from(accountsPrefix), pageKeys))
-    .finally(() => connection.close());
-  let total = 0;
-  for (const [number, pair] of fields(page)) {
-    if (number !== 2) continue;
-    const text = fieldOf(pair, 5).toString();
-    const swaps = Number.parseInt(text.slice(1), 10) + 1;
-    if (!fieldOf(pair, 4).equals(varint(swaps))) throw new Error(`the value of ${fieldOf(pair, 1)} is wrong: ${text}`);
-    total += swaps;
-  }
-  return total;
-}
-
 // ---------------------------------------------------------------------------------------------------------- system
 
+/** Put, or Txn of puts, over HTTP/2. */
 const grpc: WritePath = {
   name: 'grpc',
-  words: 'Put, or Txn of puts, over HTTP/2',
   isSingle: true,
   isBatched: true,
-  peaks: () => [
-    { clients: 8, window: 1, batch: 512 },
-    { clients: 16, window: 1, batch: 64 },
-    { clients: 8, window: 64, batch: 1 },
-    { clients: 64, window: 16, batch: 1 },
-  ],
   connect: writer,
-};
-
-const swap: WritePath = {
-  name: 'swap',
-  words: 'Txn that compares the version of a key and puts it, over HTTP/2',
-  isSingle: false,
-  peaks: () => [],
-  connect: swapper,
 };
 
 const pageKeys = 50_000;
@@ -240,7 +176,7 @@ async function askStatus(at: Endpoint): Promise<{ self: Buffer; leader: Buffer; 
 export const etcd: System = {
   name: 'etcd',
   ackMeans: 'a majority has it on disk (fsync), by Raft',
-  ways: [grpc, swap],
+  ways: [grpc],
   missing: () => missing('etcd', 'etcd-server'),
 
   async start(folder) {

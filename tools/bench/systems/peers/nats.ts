@@ -226,24 +226,18 @@ async function tryConsume(at: Endpoint, policy: 'all' | 'new', got: (payload: Bu
 
 // ---------------------------------------------------------------------------------------------------------- system
 
+/** PUB with a reply inbox, over TCP. */
 const jetstream: WritePath = {
   name: 'jetstream',
-  words: 'PUB with a reply inbox, over TCP',
   isSingle: true,
   isBatched: true,
-  peaks: () => [
-    { clients: 1, window: 4_000, batch: 1 }, // The most that the client libraries allow.
-    { clients: 4, window: 500, batch: 1 },
-    { clients: 16, window: 64, batch: 1 },
-  ],
   connect: writer,
 };
 
+/** PUB with a reply inbox, over TCP, to many subjects in turn. */
 const toSubjects: WritePath = {
   name: 'subjects',
-  words: 'PUB with a reply inbox, over TCP, to many subjects in turn',
   isSingle: false,
-  peaks: () => [],
   connect: (at, shape, told) => writer(at, shape, told, Number(at.more?.streams ?? 1)),
 };
 

@@ -167,11 +167,10 @@ function publisher(at: Endpoint, { bytes }: Shape, told: ClientCallbacks): Clien
   };
 }
 
+/** persistent messages to a quorum queue, with publisher confirms. */
 const confirms: WritePath = {
   name: 'confirms',
-  words: 'persistent messages to a quorum queue, with publisher confirms',
   isSingle: true,
-  peaks: () => [],
   connect: publisher,
 };
 

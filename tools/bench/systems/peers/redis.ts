@@ -163,17 +163,11 @@ type Entry = [string, string[]];
 
 // ---------------------------------------------------------------------------------------------------------- system
 
+/** XADD and WAIT 1 in one write, over TCP. */
 const xadd: WritePath = {
   name: 'xadd',
-  words: 'XADD and WAIT 1 in one write, over TCP',
   isSingle: true,
   isBatched: true,
-  peaks: () => [
-    { clients: 8, window: 2, batch: 512 },
-    { clients: 8, window: 2, batch: 64 },
-    { clients: 64, window: 16, batch: 1 },
-    { clients: 256, window: 8, batch: 1 },
-  ],
   connect: writer,
 };
 

@@ -15,17 +15,16 @@ async function finishing(turn: Turn, jobs: number, conduct: 'succeed' | 'throw')
   return cost;
 }
 
-export const deaths: ScaledDay<'done' | 'dead' | 'ratio' | 'cpu'> = {
+export const deaths: ScaledDay<'done' | 'dead' | 'cpu'> = {
   name: 'jobs-deaths',
   words: `jobs that all die, with the worker ${roundTripMs} ms away`,
-  jobs: 2_000,
+  sizes: [20_000],
+  minutes: 4,
   parts: ['succeeding', 'dying'],
   isAged: true,
-  judgesCpu: true,
   rows: {
     done: { words: 'until all have succeeded', unit: 'ms' },
     dead: { words: 'until all have died', unit: 'ms' },
-    ratio: { words: 'dying ÷ succeeding', unit: '×' },
     cpu: { words: 'CPU time for dying', unit: 'ms' },
   },
   begin: (turn) => async (jobs) => {
@@ -34,7 +33,6 @@ export const deaths: ScaledDay<'done' | 'dead' | 'ratio' | 'cpu'> = {
     return {
       ...(done && { done: done.ms }),
       ...(dead && { dead: dead.ms, cpu: dead.cpuMs }),
-      ...(done && dead && { ratio: dead.ms / done.ms }),
     };
   },
 };

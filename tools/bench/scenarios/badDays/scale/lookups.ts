@@ -3,9 +3,9 @@
  * `getJobCounts`, `getJobs` and `remove`.
  */
 import { median } from '../../../engine/book.ts';
-import { pause, times, words } from '../../../engine/stage.ts';
+import { pause, times } from '../../../engine/stage.ts';
 import { type JobQueue, pageLength } from '../library.ts';
-import type { Figures, ScaledDay } from './day.ts';
+import type { ScaledDay } from './day.ts';
 import { expectCount, fill, msOf } from './turn.ts';
 
 const fewJobs = 1_000;
@@ -22,68 +22,41 @@ const calls: Readonly<Record<string, (queue: JobQueue, id: string) => Promise<bo
 };
 
 /** The median of each call's cost, over jobs from all parts of the backlog. New jobs replace the cancelled ones in `ids`. */
-async function costsOf(
-  queue: JobQueue,
-  ids: string[],
-  count: number,
-  costOf: typeof msOf,
-): Promise<Record<string, number>> {
-  const places = times(count).map((i) => Math.floor((i * ids.length) / count));
+async function costsOf(queue: JobQueue, ids: string[]): Promise<Record<string, number>> {
+  const places = times(samples).map((i) => Math.floor((i * ids.length) / samples));
   const medians: Record<string, number> = {};
   for (const [name, call] of Object.entries(calls)) {
     const costs: number[] = [];
     let rightCount = 0;
-    for (const place of places) costs.push(await costOf(async () => (await call(queue, ids[place]!)) && rightCount++));
-    expectCount(`right answers to ${name}`, rightCount, count);
+    for (const place of places) costs.push(await msOf(async () => (await call(queue, ids[place]!)) && rightCount++));
+    expectCount(`right answers to ${name}`, rightCount, samples);
     medians[name] = median(costs);
   }
-  for (const [i, id] of (await fill(queue, count)).entries()) ids[places[i]!] = id;
+  for (const [i, id] of (await fill(queue, samples)).entries()) ids[places[i]!] = id;
   return medians;
 }
 
 export const lookups: ScaledDay = {
   name: 'jobs-lookups',
   words: 'status, cancel, counts and a page of jobs, with a large backlog',
-  jobs: 100_000,
+  sizes: [100_000, 1_000_000],
+  minutes: 2,
   isCumulative: true,
-  rows: Object.fromEntries(
-    Object.keys(calls).flatMap((name) => [
-      [name, { words: name, unit: 'ms' }],
-      [`${name} ratio`, { words: `${name} ÷ the same beside ${words(fewJobs)}`, unit: '×' }],
-      [`${name} requests`, { words: `requests for ${name}`, unit: '' }],
-    ]),
-  ),
+  rows: Object.fromEntries(Object.keys(calls).map((name) => [name, { words: name, unit: 'ms' }])),
   async begin(turn) {
     const queue = await turn.open();
-    let requestCount = 0;
-    const counted = await turn.open(queue.settings, (url, init) => {
-      requestCount++;
-      return fetch(url, init);
-    });
-    const requestsOf: typeof msOf = async (call) => {
-      requestCount = 0;
-      await call();
-      return requestCount;
-    };
-
     // A listing must find these few among all the waiting ones.
     await fill(queue, pageLength);
     await turn.workOff(queue, pageLength);
     let ids = await fill(queue, fewJobs);
-    for (const _ of times(warmUpRounds)) await costsOf(queue, ids, samples, msOf);
-    const besideFew = await costsOf(queue, ids, samples, msOf);
+    for (const _ of times(warmUpRounds)) await costsOf(queue, ids);
 
     let count = 0;
     return async (jobs) => {
       ids = ids.concat(await fill(queue, jobs - count));
       count = jobs;
       await pause(2 * turn.settleMs);
-      const besideMany = await costsOf(queue, ids, samples, msOf);
-      const requests = turn.side === 'bullmq' ? {} : await costsOf(counted, ids, 5, requestsOf);
-      const figures: Figures<string> = { ...besideMany };
-      for (const [name, ms] of Object.entries(besideMany)) figures[`${name} ratio`] = ms / besideFew[name]!;
-      for (const [name, sent] of Object.entries(requests)) figures[`${name} requests`] = sent;
-      return figures;
+      return costsOf(queue, ids);
     };
   },
 };

@@ -8,7 +8,7 @@
  */
 import { pause } from '../../../engine/stage.ts';
 import type { Figures, ScaledDay } from './day.ts';
-import { type Cost, expectCount, fill, msOf, type OpenQueue, type Turn, untilRun } from './turn.ts';
+import { expectCount, fill, msOf, type OpenQueue, type Turn, untilRun } from './turn.ts';
 import type { Tally } from './worker.ts';
 
 const circulatingJobs = 10;
@@ -38,32 +38,13 @@ async function besideAnotherQueue(turn: Turn, call: () => Promise<unknown>): Pro
   return { beganAt: before.at, ms, share: rateBetween(before, after) / rateBetween(settled, before) };
 }
 
-type AloneRow = 'add alone' | 'act alone' | 'ratio alone' | 'cpu';
-type BesideRow = 'add' | 'act' | 'ratio' | 'share';
+type Row = 'act alone' | 'cpu' | 'act' | 'share';
 
-const rowsOf = (acting: string): ScaledDay<AloneRow | BesideRow>['rows'] => ({
-  'add alone': { words: 'alone: adding them', unit: 'ms' },
+const rowsOf = (acting: string): ScaledDay<Row>['rows'] => ({
   'act alone': { words: `alone: ${acting} them`, unit: 'ms' },
-  'ratio alone': { words: `alone: ${acting} ÷ adding`, unit: '×' },
   cpu: { words: `alone: CPU time for ${acting}`, unit: 'ms' },
-  add: { words: 'beside a queue: adding them', unit: 'ms' },
   act: { words: `beside a queue: ${acting} them`, unit: 'ms' },
-  ratio: { words: `beside a queue: ${acting} ÷ adding`, unit: '×' },
-  share: { words: `that queue's rate while ${acting} ÷ before`, unit: '×', best: 'high' },
-});
-
-const aloneFigures = (addMs: number, { ms, cpuMs }: Cost): Record<AloneRow, number> => ({
-  'add alone': addMs,
-  'act alone': ms,
-  'ratio alone': ms / addMs,
-  cpu: cpuMs,
-});
-
-const besideFigures = (adding: Timing, { ms, share }: Timing): Record<BesideRow, number> => ({
-  add: adding.ms,
-  act: ms,
-  ratio: ms / adding.ms,
-  share,
+  share: { words: `that queue's rate while ${acting} ÷ before`, unit: '×' },
 });
 
 /** A day that measures each of its two parts in a queue of its own. */
@@ -93,13 +74,13 @@ async function expectCounts(queue: OpenQueue, expected: { waiting: number; dead:
   expectCount('dead jobs', dead, expected.dead);
 }
 
-type RetryRow = AloneRow | BesideRow | 'first' | 'work';
+type RetryRow = Row | 'first' | 'work';
 
 export const retrying: ScaledDay<RetryRow> = {
   name: 'jobs-retry',
   words: 'retrying all dead jobs of a queue, alone and beside another queue',
-  jobs: 10_000,
-  judgesCpu: true,
+  sizes: [10_000],
+  minutes: 3,
   rows: {
     ...rowsOf('retrying'),
     first: { words: 'until the first runs again', unit: 'ms' },
@@ -107,50 +88,51 @@ export const retrying: ScaledDay<RetryRow> = {
   },
   ...aloneAndBeside<RetryRow>({
     async alone(turn, queue, jobs) {
-      const addMs = await msOf(() => fill(queue, jobs));
+      await fill(queue, jobs);
       await letDie(turn, queue, jobs);
       await pause(turn.settleMs);
       const acting = await turn.costOf(queue.retryDead);
       await expectCounts(queue, { waiting: jobs, dead: 0 });
       // Only 100,000 replays can wait in a cluster, so these must not be left to the next measurement.
       await turn.workOff(queue, jobs);
-      return aloneFigures(addMs, acting);
+      return { 'act alone': acting.ms, cpu: acting.cpuMs };
     },
     async beside(turn, queue, jobs) {
-      const adding = await besideAnotherQueue(turn, () => fill(queue, jobs));
+      await fill(queue, jobs);
       await letDie(turn, queue, jobs);
-      // No job ran while they were added, so none may finish while they are retried.
+      // No job may finish while they are retried, because that would be timed too.
       const worker = await turn.startWorker(queue, 'awaitRelease');
       const acting = await besideAnotherQueue(turn, queue.retryDead);
       await worker.ask('release');
       const work = await msOf(() => untilRun(worker, jobs, queue.isFinished));
       const { firstAt } = await worker.ask('close');
       await expectCounts(queue, { waiting: 0, dead: 0 });
-      return { ...besideFigures(adding, acting), first: firstAt - acting.beganAt, work };
+      return { act: acting.ms, share: acting.share, first: firstAt - acting.beganAt, work };
     },
   }),
 };
 
-export const cancelling: ScaledDay<AloneRow | BesideRow> = {
+export const cancelling: ScaledDay<Row> = {
   name: 'jobs-cancel',
   words: 'cancelling all waiting jobs of a queue, alone and beside another queue',
-  jobs: 10_000,
+  sizes: [100_000],
+  minutes: 4,
   rows: rowsOf('cancelling'),
-  ...aloneAndBeside<AloneRow | BesideRow>({
+  ...aloneAndBeside<Row>({
     async alone(turn, queue, jobs) {
-      const addMs = await msOf(() => fill(queue, jobs));
+      await fill(queue, jobs);
       await expectCounts(queue, { waiting: jobs, dead: 0 });
       await pause(turn.settleMs);
       const acting = await turn.costOf(queue.cancelWaiting);
       await expectCounts(queue, { waiting: 0, dead: 0 });
-      return aloneFigures(addMs, acting);
+      return { 'act alone': acting.ms, cpu: acting.cpuMs };
     },
     async beside(turn, queue, jobs) {
-      const adding = await besideAnotherQueue(turn, () => fill(queue, jobs));
+      await fill(queue, jobs);
       await expectCounts(queue, { waiting: jobs, dead: 0 });
       const acting = await besideAnotherQueue(turn, queue.cancelWaiting);
       await expectCounts(queue, { waiting: 0, dead: 0 });
-      return besideFigures(adding, acting);
+      return { act: acting.ms, share: acting.share };
     },
   }),
 };

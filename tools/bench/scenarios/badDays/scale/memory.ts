@@ -28,7 +28,8 @@ async function neededBytes(queue: JobQueue): Promise<number> {
 export const memory: ScaledDay<'bytes'> = {
   name: 'jobs-memory',
   words: "a server's memory for a waiting job",
-  jobs: 100_000,
+  sizes: [100_000, 1_000_000],
+  minutes: 4,
   isCumulative: true,
   rows: { bytes: { words: 'memory for a waiting job', unit: 'bytes' } },
   async begin(turn) {

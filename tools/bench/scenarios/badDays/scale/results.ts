@@ -9,14 +9,14 @@ import { expectCount, fill } from './turn.ts';
 /** How long the last results may take after the last job. */
 const patienceMs = 120_000;
 
-export const results: ScaledDay<'alone' | 'awaited' | 'ratio'> = {
+export const results: ScaledDay<'alone' | 'awaited'> = {
   name: 'jobs-results',
   words: 'a worker whose jobs each have a waiting call of result()',
-  jobs: 5_000,
+  sizes: [5_000, 50_000],
+  minutes: 3,
   rows: {
-    alone: { words: 'work while nobody waits', unit: 'jobs/s', best: 'high' },
-    awaited: { words: 'work while all results are awaited', unit: 'jobs/s', best: 'high' },
-    ratio: { words: 'awaited ÷ not awaited', unit: '×', best: 'high' },
+    alone: { words: 'work while nobody waits', unit: 'jobs/s' },
+    awaited: { words: 'work while all results are awaited', unit: 'jobs/s' },
   },
   begin: (turn) => async (jobs) => {
     const plain = await turn.open();
@@ -34,6 +34,6 @@ export const results: ScaledDay<'alone' | 'awaited' | 'ratio'> = {
     const awaited = (1000 * jobs) / (await turn.workOff(queue, jobs)).ms;
     await Promise.race([calls, sleep(patienceMs, undefined, { ref: false })]);
     expectCount('results', count, jobs);
-    return { alone, awaited, ratio: awaited / alone };
+    return { alone, awaited };
   },
 };

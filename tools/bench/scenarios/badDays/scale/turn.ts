@@ -1,9 +1,8 @@
 /** One measurement of one system, with the queues, workers and proxies that it opens. */
 import { Cable } from '../../../../../scripts/wan/cable.ts';
 import { freePort } from '../../../../harness/ports.ts';
-import type { BenchOptions } from '../../../engine/commandLine.ts';
 import type { Cluster } from '../../../engine/compare.ts';
-import { pause, settleMs, times, wantsRow } from '../../../engine/stage.ts';
+import { type BenchOptions, pause, settleMs, times, wantsRow } from '../../../engine/stage.ts';
 import { stopwatch, totalCpuMs } from '../../shop/stopwatch.ts';
 import { libraryOf } from '../libraries.ts';
 import type { JobQueue, QueueSettings } from '../library.ts';
@@ -56,12 +55,12 @@ export class Turn {
   }
 
   /** Opens a new queue, unless it is given a name. */
-  async open(wanted: Partial<QueueSettings> = {}, customFetch?: typeof fetch): Promise<OpenQueue> {
+  async open(wanted: Partial<QueueSettings> = {}): Promise<OpenQueue> {
     const { leader } = await this.#cluster.running.endpoints();
     const { concurrency, leaseMs, backoffMs } = fullSizes;
     const name = `queue-${queueCount++}`;
     const settings: QueueSettings = { addresses: [leader], name, tries: 1, concurrency, leaseMs, backoffMs, ...wanted };
-    const queue = (await libraryOf(this.side)).open(settings, customFetch);
+    const queue = (await libraryOf(this.side)).open(settings);
     this.#cleanups.push(queue.close);
     return { ...queue, settings };
   }
