@@ -7,7 +7,7 @@
  * Every process started here is killed, at the latest when this process exits.
  */
 
-import { fork } from 'node:child_process';
+import { type ChildProcess, fork } from 'node:child_process';
 import { join } from 'node:path';
 import type { Endpoint } from '../systems/systems.ts';
 import { endChild, tracked } from './children.ts';
@@ -18,20 +18,24 @@ import type { DeliveryJob, LoadCommand, LoadReply } from './loadMessages.ts';
 const script = join(import.meta.dirname, 'loadProcess.ts');
 
 export class LoadProcess {
-  readonly #child = tracked(fork(script, [], { execArgv: [] }));
+  #started: ChildProcess | undefined;
   readonly #waiting: { resolve(told: LoadReply): void; reject(error: Error): void }[] = [];
   #exit: Error | undefined;
 
-  constructor() {
-    this.#child.on('message', (told: LoadReply) => {
+  /** The process starts when it is first needed, because most sides of a comparison never use theirs. */
+  get #child(): ChildProcess {
+    if (this.#started) return this.#started;
+    this.#started = tracked(fork(script, [], { execArgv: [] }));
+    this.#started.on('message', (told: LoadReply) => {
       const waiting = this.#waiting.shift();
       if (told.type === 'failed') waiting?.reject(new Error(`load generator: ${told.words}`));
       else waiting?.resolve(told);
     });
-    this.#child.on('exit', (code, signal) => {
+    this.#started.on('exit', (code, signal) => {
       this.#exit = new Error(`the load generator exited: ${signal ?? code}`);
       for (const { reject } of this.#waiting.splice(0)) reject(this.#exit);
     });
+    return this.#started;
   }
 
   static async start(system: string, way: string, job: EngineJob): Promise<LoadProcess> {
@@ -43,10 +47,6 @@ export class LoadProcess {
       await load.end();
       throw error;
     }
-  }
-
-  get pid(): number {
-    return this.#child.pid ?? 0;
   }
 
   async begin(system: string, way: string, job: EngineJob): Promise<void> {
@@ -75,8 +75,8 @@ export class LoadProcess {
   finished(): Promise<LoadStats> {
     return this.#seen({ type: 'finish' });
   }
-  end(): Promise<void> {
-    return endChild(this.#child);
+  async end(): Promise<void> {
+    if (this.#started) await endChild(this.#started);
   }
 
   async deliver(system: string, way: string, job: DeliveryJob): Promise<Percentiles> {
