@@ -1,12 +1,5 @@
 /** The calls that read and change the cluster's membership and settings. */
 
-import type {
-  ArchiveProgressView,
-  ArchiveView,
-  ClusterView,
-  MemberView,
-  RescueView,
-} from '../diagnosis/cluster/clusterView.ts';
 import { type Change, maxId, type VoterChoice } from '../protocol/membership/changes.ts';
 import { maxVoters } from '../protocol/membership/configuration.ts';
 import { type Call, call } from './call.ts';
@@ -17,7 +10,6 @@ import { amount, nodeId } from './nodeShapes.ts';
 import * as field from './schema/fields.ts';
 import { atLeastOne, atMostOne } from './schema/rules.ts';
 import * as shape from './schema/shapes.ts';
-import { view } from './schema/views.ts';
 import { spaceAdvice } from './spaceShapes.ts';
 
 /** These calls show nodes and their state but no messages, so operators who may not read the log can use them too. */
@@ -57,19 +49,20 @@ const archiveSeconds = field.integer(
 
 // ---------------------------------------------------------------------------------------------------------- reads
 
-export const rescue = view<RescueView>()('A rescue: the log was forced to continue without a majority of its nodes.', {
+export const rescue = shape.object('A rescue: the log was forced to continue without a majority of its nodes.', {
   first_id: shape.integer('Acknowledged messages from this id on may have been lost.'),
   next_id: shape.integer('The id at which the log continued. No message has an id between the two.'),
   physical_timestamp: shape.number('The time of the rescue, in seconds since 1970.'),
 });
+export type RescueView = shape.TypeOf<typeof rescue>;
 
-const room = view<NonNullable<MemberView['room']>>()('The space on its disk.', {
+const room = shape.object('The space on its disk.', {
   bytes: shape.integer('How much the log can grow.'),
   reserve_bytes: shape.integer('With less room than this, the node refuses new data.'),
   segment_bytes: shape.integer('The size of its segments.'),
 });
 
-const member = view<MemberView, 'log_bytes' | 'free_bytes'>()('A node, identified by its id and its disk.', {
+const member = shape.object('A node, identified by its id and its disk.', {
   id: nodeId(),
   disk,
   role: shape.oneOf('`copies` means that the node is a learner and does not vote.', [
@@ -90,14 +83,17 @@ const member = view<MemberView, 'log_bytes' | 'free_bytes'>()('A node, identifie
   free_bytes: shape.nullable(shape.integer('The free space on that disk.')),
   room: shape.optional(room),
 });
+export type MemberView = shape.TypeOf<typeof member>;
 
-const archive = view<ArchiveView>()('The archive in an object store. Absent if the cluster has none.', {
+const archive = shape.object('The archive in an object store. Absent if the cluster has none.', {
   timeline: shape.text('The folder under `ARCHIVE_URL` that this cluster writes to.'),
+  /** The cluster's own `first_id` is the oldest one on the nodes' disks. */
   first_id: shape.integer('The id of the oldest message that can be read.'),
   seconds: archiveSeconds,
 });
+export type ArchiveView = shape.TypeOf<typeof archive>;
 
-const cluster = view<ClusterView, 'rescue'>()("One node's view of the cluster.", {
+const cluster = shape.object("One node's view of the cluster.", {
   revision: shape.integer('The revision of the latest change, for `If-Match`. It is 0 before the first change.'),
   format: shape.object('The log format.', {
     agreed: shape.integer('The newest format that the cluster has agreed to write.'),
@@ -110,6 +106,7 @@ const cluster = view<ClusterView, 'rescue'>()("One node's view of the cluster.",
   nodes: shape.list('', shape.named('ClusterNode', member)),
   archive: shape.optional(archive),
 });
+export type ClusterView = shape.TypeOf<typeof cluster>;
 
 export const getCluster = call({
   ...showsOwnView,
@@ -159,12 +156,13 @@ export const getCluster = call({
   ],
 });
 
-const progress = view<ArchiveProgressView>()("The leader's uploads to the archive.", {
+const progress = shape.object("The leader's uploads to the archive.", {
   lag_seconds: shape.nullable(
     amount('Everything committed longer ago is archived. Null if no leader with `ARCHIVE_URL` answers.'),
   ),
   error: shape.nullable(shape.text('Why uploads are failing, or null.')),
 });
+export type ArchiveProgressView = shape.TypeOf<typeof progress>;
 
 export const getArchiveProgress = call({
   ...showsNodes,

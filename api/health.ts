@@ -1,33 +1,35 @@
 /** The calls that report a node's own status. */
 import { roles } from '../actors/status.ts';
-import type { Recovery } from '../diagnosis/cluster/fitnessProblems.ts';
-import { type HealthProblem, problemCodes } from '../diagnosis/cluster/healthProblem.ts';
-import { sicknesses } from '../diagnosis/cluster/sickness.ts';
 import { type Call, call } from './call.ts';
 import { rescue, showsOwnView } from './cluster.ts';
 import { jsonAnswer, mediaTypes, otherAnswer } from './content.ts';
 import { amount, nodeId, nodeIds, nonEmpty, uptime } from './nodeShapes.ts';
+import { problemCodes } from './problemCodes.ts';
 import * as field from './schema/fields.ts';
 import * as shape from './schema/shapes.ts';
-import { view } from './schema/views.ts';
+import { sicknesses } from './sicknesses.ts';
 import { compaction } from './spaceShapes.ts';
 
 /** Load balancers and orchestrators make these calls, and have no token. */
 const probing = { method: 'GET', topic: 'node', effect: 'read', rights: 'none', errors: [] } as const;
 
-const problem = view<HealthProblem>()('', {
+const problem = shape.object('', {
   code: shape.oneOf('A stable, machine-readable code.', problemCodes),
+  /** In ascending order. Absent if the problem affects only the reporting node. */
   nodes: shape.optional(nonEmpty(nodeIds('The affected nodes.'))),
+  /** /health needs no token, so this is not its name. */
   stream_id: shape.optional(shape.integer('The stream that causes the problem, by its `id` in `GET /v1/streams`.')),
   needed_bytes: shape.optional(shape.integer('The free space to add on each full disk.')),
   hint: shape.text('What to do about it.'),
 });
+export type HealthProblem = shape.TypeOf<typeof problem>;
 
-const recovery = view<Recovery>()('', {
+const recovery = shape.object('', {
   node: nodeId(),
   cause: shape.oneOf('What was wrong with it.', sicknesses),
   rest_seconds: shape.integer('The time until it may lead again.'),
 });
+export type Recovery = shape.TypeOf<typeof recovery>;
 
 /** The optional members are present only while they apply. */
 const report = {

@@ -1,7 +1,10 @@
-/** The response to `GET /incidents`. The types that it is checked against explain each kind of incident and cause. Pure. */
-import { sicknesses } from '../diagnosis/cluster/sickness.ts';
-import type * as past from '../diagnosis/incidents/view.ts';
-import { eventKinds, whys } from '../diagnosis/incidents/view.ts';
+/**
+ * The response to `GET /incidents`: each node's history for a period, and the conclusions drawn from them. Pure.
+ *
+ * All times (`from`, `to`, `at`, `until`) are on the responding node's history clock (diagnosis/incidents/historyClock.ts), to which
+ * its peers' times are converted. Unknown values are absent, null or `unknown`, and are never guessed.
+ */
+import { absenceKinds, type Cause, eventKinds, type Incident, whys } from './incidentKinds.ts';
 import { nodeId, nodeIds } from './nodeShapes.ts';
 import { referenceTo } from './schema/jsonSchema.ts';
 import {
@@ -13,12 +16,15 @@ import {
   named,
   nullable,
   number,
+  object,
   oneOf,
   optional,
   type Shape,
+  type TypeOf,
   text,
 } from './schema/shapes.ts';
 import { view } from './schema/views.ts';
+import { sicknesses } from './sicknesses.ts';
 
 const id = nodeId();
 const ids = nodeIds();
@@ -26,7 +32,7 @@ const time = number('Milliseconds since 1970, by the time on which the nodes agr
 const ms = number('Milliseconds.');
 const count = integer('');
 const call = text('The call, as in the audit log.');
-const absenceKind = oneOf('', ['stopped', 'died', 'paused']);
+const absenceKind = oneOf('', absenceKinds);
 const sicknessFields = {
   sickness: optional(oneOf('Why the node was unfit to lead.', sicknesses)),
   ahead_ms: optional(number('How far its clock was ahead. Negative if it was behind.')),
@@ -36,7 +42,7 @@ const sicknessFields = {
 
 // ----------------------------------------------------------------------------------------------- a node's history
 
-const event = view<past.PastEvent>()('An event that the node observed.', {
+const event = object('An event that the node observed.', {
   at: time,
   kind: oneOf('', eventKinds),
   until: optional(time),
@@ -51,79 +57,94 @@ const event = view<past.PastEvent>()('An event that the node observed.', {
   seconds: optional(count),
   release: optional(text('')),
   bytes: optional(count),
+  /** Identifies a requested change of the cluster, in the change's event and in the call's. */
   revision: optional(count),
   automatic: optional(flag('')),
   call: optional(call),
   outcome: optional(oneOf('', ['done', 'begun', 'unknown'])),
   ...sicknessFields,
 });
+export type PastEvent = TypeOf<typeof event>;
 
 const waits = named(
   'Waits',
-  view<past.Waits>()('Covers the requests that finished in this period, and those still waiting at its end.', {
+  object('Covers the requests that finished in this period, and those still waiting at its end.', {
     done: count,
+    /** Requests that the client gave up on, or that were refused or had an unknown outcome through no fault of the client. */
     failed: count,
     waiting: count,
+    /** They are null if there were no requests. Both percentiles are accurate to about 10%, and never exceed `max_ms`. */
     p50_ms: nullable(ms),
     p99_ms: nullable(ms),
     max_ms: nullable(ms),
   }),
 );
+export type Waits = TypeOf<typeof waits>;
 
-const slice = view<past.Slice>()('Client latencies during the `ms` milliseconds that start at `from`.', {
+const slice = object('Client latencies during the `ms` milliseconds that start at `from`.', {
   from: time,
   ms,
   writes: waits,
+  /** Only linearizable reads are counted. */
   reads: waits,
 });
+export type Slice = TypeOf<typeof slice>;
 
-const absence = view<past.Absence>()('A period in which the node was not running.', {
+const absence = object('A period in which the node was not running.', {
   from: time,
   to: time,
   kind: absenceKind,
 });
+export type Absence = TypeOf<typeof absence>;
 
-const delay = view<past.Delay>()('A period in which requests failed or took more than 100 ms.', {
+const delay = object('A period in which requests failed or took more than 100 ms.', {
   calls: oneOf('', ['writes', 'reads']),
   from: time,
   to: time,
   max_ms: ms,
   failed: count,
+  /** The number of slow calls, and how many of them were still waiting at `to`. */
   waited: optional(count),
   waiting: count,
+  /** The node's calls usually take this long, so it is an incident only if something explains it. */
   is_usual: flag(''),
 });
+export type Delay = TypeOf<typeof delay>;
+export type Calls = Delay['calls'];
 
-const clock = view<NonNullable<past.NodePast['clock']>>()(
-  "How far the node's times were ahead before they were converted, and the margin of error.",
-  {
-    ahead_ms: ms,
-    within_ms: ms,
-  },
-);
+const clock = object("How far the node's times were ahead before they were converted, and the margin of error.", {
+  ahead_ms: ms,
+  within_ms: ms,
+});
 
 const nodePast = named(
   'NodePast',
-  view<past.NodePast>()('The history that one node recorded.', {
+  object('The history that one node recorded.', {
     id,
     heard: oneOf('', ['itself', 'answered', 'unreachable']),
+    /** This and `since` are null unless the node has answered. */
     clock: nullable(clock),
     since: nullable(number('When its history starts.')),
+    /** Sorted, and only the newest if there are very many. Older ones are included if they describe the state at `from`, such as who led. */
     events: list('', event),
+    /** Sorted and non-overlapping. Periods without requests have no slice. Older slices are longer: 1 s, 10 s, a minute or more. */
     slices: list('', slice),
+    /** Sorted. The node records these itself, so an absence appears only after it has returned. */
     absences: list('', absence),
     until: optional(number('Where its events, absences and delays end. They reach beyond the requested range.')),
+    /** A saved file may lack them. The slices are then used instead. */
     delays: optional(list('', delay)),
   }),
 );
+export type NodePast = TypeOf<typeof nodePast>;
 
 // ---------------------------------------------------------------------------------------------------- conclusions
 
-const innerCause: Shape<past.Cause> = { schema: referenceTo('Cause') };
+const innerCause: Shape<Cause> = { schema: referenceTo('Cause') };
 
 const cause = named(
   'Cause',
-  view<past.Cause>()('The kind of cause and its details. The kind is `unknown` if no node can explain the incident.', {
+  view<Cause>()('The kind of cause and its details. The kind is `unknown` if no node can explain the incident.', {
     kind: oneOf('', [
       'unknown',
       'died',
@@ -162,7 +183,7 @@ const cause = named(
 
 const incident = named(
   'Incident',
-  view<past.Incident>()('A notable event or disruption, and its cause.', {
+  view<Incident>()('A notable event or disruption, and its cause.', {
     kind: oneOf('', [
       'no_leader',
       'writes',
@@ -212,43 +233,48 @@ const incident = named(
   }),
 );
 
-const harm = view<past.Harm>()(
-  'The effect on writes and linearizable reads. `waited` counts those that took more than 100 ms.',
-  {
-    leaderless_ms: ms,
-    longest_wait_ms: ms,
-    waited: nullable(count),
-    failed: count,
-    overlapping_wait_ms: optional(
-      number('If it has no waits of its own, the longest wait of an outage that overlaps it.'),
-    ),
-  },
-);
+const harm = object('The effect on writes and linearizable reads. `waited` counts those that took more than 100 ms.', {
+  leaderless_ms: ms,
+  /** 0 if no call waited longer than usual. A call that reached no running node cannot be counted. */
+  longest_wait_ms: ms,
+  /** Null if a node's history has no `delays`. */
+  waited: nullable(count),
+  failed: count,
+  overlapping_wait_ms: optional(
+    number('If it has no waits of its own, the longest wait of an outage that overlaps it.'),
+  ),
+});
+export type Harm = TypeOf<typeof harm>;
 
 const outage = named(
   'Outage',
-  view<past.Outage>()('One disruption with its root cause, its harm, and the incidents that belong to it.', {
+  object('One disruption with its root cause, its harm, and the incidents that belong to it.', {
     from: time,
     to: time,
     goes_on: flag(''),
     severity: oneOf('Major if a call failed or was held up for 1 s.', ['major', 'minor']),
+    /** It is never of the kind `no_leader`, and it is provisional while a history is missing. */
     cause,
     harm,
     missing: nodeIds('The nodes whose history does not cover it.'),
+    /** Sorted by `from`. The steps of the recovery, such as a leadership transfer, may come after `to`. */
     details: list('', incident),
   }),
 );
+export type Outage = TypeOf<typeof outage>;
 
-const leaderTerm = view<past.LeaderTerm>()('The leader during a period, or null if there was none.', {
+const leaderTerm = object('The leader during a period, or null if there was none.', {
   from: time,
+  /** A term lasts while a majority hears from the leader. */
   to: time,
   leader: nullable(id),
   epoch: nullable(count),
 });
+export type LeaderTerm = TypeOf<typeof leaderTerm>;
 
 export const incidents = named(
   'Incidents',
-  view<past.IncidentsView>()('What happened to the cluster during a time range.', {
+  object('What happened to the cluster during a time range.', {
     node: nodeId('The node that responded.'),
     from: time,
     to: time,
@@ -256,9 +282,14 @@ export const incidents = named(
       'Later events have not been analyzed yet, because it takes time to notice that a leader is silent.',
       time,
     ),
+    /** These three lists are sorted by `from`, and `nodes` by id. */
     leaders: list('Periods that none of these nodes has a record of are left out.', leaderTerm),
     incidents: list('', incident),
+    /** The same incidents in groups, without the administrative changes. Each is whole, even if the period covers only a part. */
     outages: list('', outage),
     nodes: list('', nodePast),
   }),
 );
+export type IncidentsView = TypeOf<typeof incidents>;
+/** What diagnosis/incidents/judge.ts derives from `nodes`. */
+export type Judgement = Pick<IncidentsView, 'known_until' | 'leaders' | 'incidents' | 'outages'>;

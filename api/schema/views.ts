@@ -1,5 +1,5 @@
 /**
- * Describes a view: a response whose type is defined where it is computed, in code that must not import the API. Pure.
+ * Describes a view: a response whose type is written by hand, usually because it is a union of many kinds. Pure.
  *
  * The compiler checks that the shape and the type have the same members, with the same types, and that the same ones are optional.
  * A union is described as one object, in which a member is optional unless all variants have it.
@@ -11,22 +11,18 @@ type MemberOf<View, Name> = View extends unknown ? Exclude<View[Name & keyof Vie
 type IsOptional<View, Name extends PropertyKey> = [View] extends [Record<Name, unknown>] ? false : true;
 
 type Described<S> = [type: TypeOf<S>, isOptional: S extends { readonly isOptional: true } ? true : false];
-type Defined<View, Name extends PropertyKey, Always> = [
-  type: MemberOf<View, Name>,
-  isOptional: Name extends Always ? false : IsOptional<View, Name>,
-];
+type Defined<View, Name extends PropertyKey> = [type: MemberOf<View, Name>, isOptional: IsOptional<View, Name>];
 type IfSame<A, B> = [A, B] extends [B, A] ? unknown : never;
 
 /** A member that disagrees has the type `never`, so the compiler's error points at it. */
-type Agreeing<View, M, Always> = {
+type Agreeing<View, M> = {
   readonly [Name in NamesOf<View> | keyof M]: Name extends NamesOf<View> & keyof M
-    ? IfSame<Described<M[Name]>, Defined<View, Name, Always>>
+    ? IfSame<Described<M[Name]>, Defined<View, Name>>
     : never;
 };
 
-/** `Always` names the members that this release always sends, and that are optional only because older ones do not. */
 export const view =
-  <View, Always extends keyof View = never>() =>
-  <M extends Shapes>(description: string, members: M & NoInfer<Agreeing<View, M, Always>>): Shape<View> => ({
+  <View>() =>
+  <M extends Shapes>(description: string, members: M & NoInfer<Agreeing<View, M>>): Shape<View> => ({
     schema: object<M>(description, members).schema,
   });

@@ -1,8 +1,8 @@
 /** `distributed-log archive retention` and `archive off`: change what a running cluster does with its archive. */
 
 import { setTimeout as pause } from 'node:timers/promises';
+import type { ClusterView } from '../../api/cluster.ts';
 import { named } from '../../diagnosis/cluster/clusterAdvice.ts';
-import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
 import type { ArchiveChange } from '../../protocol/membership/changes.ts';
 import { called } from '../shared/called.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';

@@ -1,6 +1,7 @@
 /** The lines of `status` about compaction. */
+
+import type { CompactionView } from '../../api/spaceShapes.ts';
 import { named } from '../../diagnosis/cluster/clusterAdvice.ts';
-import type { CompactionView } from '../../diagnosis/cluster/space/spaceView.ts';
 import { english, holdText } from '../../diagnosis/cluster/space/words.ts';
 import type { NodeAnswer } from '../shared/nodes.ts';
 

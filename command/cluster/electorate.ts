@@ -4,8 +4,8 @@
  * A lost disk and its empty replacement have the same node id. The replacement is chosen only if the user passes `--new-disk`.
  */
 
+import type { ClusterView, MemberView } from '../../api/cluster.ts';
 import { listed } from '../../diagnosis/cluster/clusterAdvice.ts';
-import type { ClusterView, MemberView } from '../../diagnosis/cluster/clusterView.ts';
 import { isNodeId } from '../../protocol/epoch.ts';
 import type { VoterChoice } from '../../protocol/membership/changes.ts';
 import { maxVoters } from '../../protocol/membership/configuration.ts';

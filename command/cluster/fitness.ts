@@ -1,6 +1,8 @@
 /** What `status` says about a node that is sick or recovering (R100). Pure. */
+
+import { sicknesses } from '../../api/sicknesses.ts';
 import { sicknessCodes } from '../../diagnosis/cluster/fitnessProblems.ts';
-import { sicknesses, sicknessWords } from '../../diagnosis/cluster/sickness.ts';
+import { sicknessWords } from '../../diagnosis/cluster/sickness.ts';
 import type { NodeAnswer } from '../shared/nodes.ts';
 import { spanOf } from '../shared/span.ts';
 

@@ -1,11 +1,11 @@
 /** `distributed-log incidents`: what happened, and why. */
 
+import type { IncidentsView, NodePast } from '../../api/incidentShapes.ts';
 import { lengthIn, momentAccepted, momentIn, spanAccepted } from '../../api/parsing/span.ts';
 import type { RouteQuery } from '../../client/wire.ts';
 import { remedies } from '../../diagnosis/cluster/sickness.ts';
 import { judge } from '../../diagnosis/incidents/judge.ts';
 import { byHarm } from '../../diagnosis/incidents/outages.ts';
-import type { IncidentsView, NodePast } from '../../diagnosis/incidents/view.ts';
 import { causeWords, duration, factsOf, sentence } from '../../diagnosis/incidents/words.ts';
 import type { Arguments } from '../shared/arguments.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';

@@ -3,8 +3,9 @@
  *
  * On full disks, it gives up once retention has made no progress for three times `--timeout`. By default, that makes 30 seconds.
  */
+
+import type { ClusterView } from '../../api/cluster.ts';
 import { keepLess, reasonFor } from '../../diagnosis/cluster/clusterSteps.ts';
-import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
 import { retentionCommand } from '../../diagnosis/cluster/space/sizeLimit.ts';
 import { called } from '../shared/called.ts';
 import { clientCommand } from '../shared/clientCommand.ts';

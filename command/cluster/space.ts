@@ -1,10 +1,10 @@
 /** Shows a node's advice about disk space, and waits until no disk is full. */
 import { setTimeout as pause } from 'node:timers/promises';
+import type { ClusterView } from '../../api/cluster.ts';
+import type { SpaceView } from '../../api/spaceShapes.ts';
 import { named } from '../../diagnosis/cluster/clusterAdvice.ts';
 import { hasMajority } from '../../diagnosis/cluster/clusterSteps.ts';
-import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
 import { sizeOf } from '../../diagnosis/cluster/space/size.ts';
-import type { SpaceView } from '../../diagnosis/cluster/space/spaceView.ts';
 import { english, keptLines, type Line, roomLines } from '../../diagnosis/cluster/space/words.ts';
 import { visible } from '../../server/logging/visible.ts';
 import { called } from '../shared/called.ts';
@@ -23,7 +23,8 @@ const timeoutsWithoutProgress = 3;
 
 /** Undefined if the call fails. */
 export async function spaceAt({ url }: Seen, { auth, timeoutMs, fetch }: Target): Promise<SpaceView | undefined> {
-  const isResult = (body: SpaceView, status: number): boolean => status === 200 && Array.isArray(body.full_nodes);
+  const isResult = (body: Partial<SpaceView>, status: number): boolean =>
+    status === 200 && Array.isArray(body.full_nodes);
   const reply = await callNode(url, 'GET /cluster/space', { auth, fetch, timeoutMs, isResult });
   return reply.kind === 'result' ? reply.body : undefined;
 }

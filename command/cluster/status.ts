@@ -1,5 +1,5 @@
 /** `distributed-log status`: shows the state of each node, and what to do about problems. */
-import type { ArchiveProgressView, ArchiveView, RescueView } from '../../diagnosis/cluster/clusterView.ts';
+import type { ArchiveProgressView, ArchiveView, RescueView } from '../../api/cluster.ts';
 import { deletedLines, keptLines, letterLines } from '../../diagnosis/cluster/space/words.ts';
 import { visible } from '../../server/logging/visible.ts';
 import { stalledGroups } from '../groups/groups.ts';

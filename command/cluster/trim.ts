@@ -3,7 +3,7 @@
  *
  * A trim that is refused after it has removed something exits with 4.
  */
-import type { LimitStep, SpaceView } from '../../diagnosis/cluster/space/spaceView.ts';
+import type { LimitStep, SpaceView } from '../../api/spaceShapes.ts';
 import { english, limitLines } from '../../diagnosis/cluster/space/words.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
 import { changeCluster, clusterNow, OutcomeUnknown, type Seen, unchanged } from '../shared/clusterCalls.ts';

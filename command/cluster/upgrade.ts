@@ -1,7 +1,7 @@
 /** `distributed-log upgrade`: switches the cluster to the newest log format. */
 
+import type { ClusterView } from '../../api/cluster.ts';
 import { listed, named } from '../../diagnosis/cluster/clusterAdvice.ts';
-import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
 import { floorFormat, newestFormat } from '../../protocol/formats/logFormats.ts';
 import { clientCommand } from '../shared/clientCommand.ts';
 import { changeCluster, clusterNow, unchanged } from '../shared/clusterCalls.ts';

@@ -5,8 +5,8 @@
  */
 
 import { setTimeout as pause } from 'node:timers/promises';
+import type { ClusterView, MemberView } from '../../api/cluster.ts';
 import { listed } from '../../diagnosis/cluster/clusterAdvice.ts';
-import type { ClusterView, MemberView } from '../../diagnosis/cluster/clusterView.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
 import {
   type ChangeResult,

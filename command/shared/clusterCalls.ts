@@ -1,7 +1,7 @@
 /** `GET /cluster` and `PATCH /cluster`, for commands that show or change the cluster. */
 import { setTimeout as pause } from 'node:timers/promises';
+import type { ClusterView } from '../../api/cluster.ts';
 import type { WireMessage } from '../../client/wire.ts';
-import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
 import { floorFormat, floorRelease } from '../../protocol/formats/logFormats.ts';
 import type { Change } from '../../protocol/membership/changes.ts';
 import { called } from './called.ts';

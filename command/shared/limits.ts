@@ -1,6 +1,6 @@
 /** Formats retention limits. */
 
-import type { ArchiveView, ClusterView } from '../../diagnosis/cluster/clusterView.ts';
+import type { ArchiveView, ClusterView } from '../../api/cluster.ts';
 import { counted } from './counted.ts';
 
 export type Limits = ClusterView['keep'];

@@ -1,12 +1,12 @@
 /** Asks each node for its `/health`, and turns the responses into advice for the operator. */
 
 import type { AnswerOf } from '../../api/call.ts';
+import type { ClusterView } from '../../api/cluster.ts';
 import type { getHealth } from '../../api/health.ts';
+import { problemCodes } from '../../api/problemCodes.ts';
 import { absentVoters, adviceForAbsent, named } from '../../diagnosis/cluster/clusterAdvice.ts';
 import { hasMajority, reasonFor, stepsFor } from '../../diagnosis/cluster/clusterSteps.ts';
-import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
 import { fitnessCodes } from '../../diagnosis/cluster/fitnessProblems.ts';
-import { problemCodes } from '../../diagnosis/cluster/healthProblem.ts';
 import { Loopback } from '../../server/embedded/loopback.ts';
 import { called } from './called.ts';
 import { ExitError } from './exitError.ts';

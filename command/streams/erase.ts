@@ -16,11 +16,11 @@
  * For a job, the copies are its progress, its attempts, its steps, its output, its timer, its dead letter, and its message in a sequence.
  */
 
+import type { ClusterView } from '../../api/cluster.ts';
 import { readStream } from '../../client/raw.ts';
 import { placeOf, siblingOf } from '../../database/schema/jobNames.ts';
 import { nameError } from '../../database/schema/limits.ts';
 import { outputType } from '../../database/schema/outputEntries.ts';
-import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
 import { quoted } from '../localCluster/shell.ts';
 import { called } from '../shared/called.ts';
 import type { CommandContext } from '../shared/clientCommand.ts';

@@ -1,7 +1,8 @@
 /** Finds out how far the archive is behind. Only the leader knows, so other nodes take it from the leader's view. */
 import type { NodeFacade } from '../../actors/facade.ts';
 import type { ArchiveProgress } from '../../actors/status.ts';
-import { type ArchiveProgressView, roundedLag } from './clusterView.ts';
+import type { ArchiveProgressView } from '../../api/cluster.ts';
+import { roundedLag } from './clusterView.ts';
 
 /** A peer sends its first view after 100 ms, and then at least once a second. */
 const viewTimeoutMs = 1500;

@@ -1,6 +1,7 @@
 /** Explains why a cluster cannot do what is asked of it. Pure: the node and the command give the same advice. */
+
+import type { ClusterView } from '../../api/cluster.ts';
 import { hasMajority } from './clusterSteps.ts';
-import type { ClusterView } from './clusterView.ts';
 
 /** "8001", "8001 and 8002", "8001, 8002 and 8003". */
 export const listed = (ids: readonly number[]): string =>

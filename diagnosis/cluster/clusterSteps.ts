@@ -5,8 +5,8 @@
  * A command is suggested only if the leader would accept it (protocol/membership/changes.ts), or if it waits until the leader does.
  */
 
+import type { ClusterView, MemberView } from '../../api/cluster.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
-import type { ClusterView, MemberView } from './clusterView.ts';
 import { advisedLimitOf, advisedShare, retentionCommand, voterDisksOf } from './space/sizeLimit.ts';
 
 export type Step = { /** The arguments to `distributed-log`. */ readonly command: string } & (

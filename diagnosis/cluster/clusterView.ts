@@ -1,40 +1,7 @@
 /** The cluster as `GET /cluster` shows it. Pure. */
-import type { ArchiveProgress, ClusterNode, ClusterStatus } from '../../actors/status.ts';
 
-export interface MemberView
-  extends Pick<ClusterNode, 'id' | 'disk' | 'role' | 'release' | 'format' | 'address' | 'missing'> {
-  readonly is_leader: boolean;
-  readonly is_up: boolean;
-  /** The size of the node's log, and the free space on its disk. Null if unknown. */
-  readonly log_bytes?: number | null;
-  readonly free_bytes?: number | null;
-  /** How much the log can grow, and the free space below which the node refuses new data. Absent if unknown. */
-  readonly room?: { readonly bytes: number; readonly reserve_bytes: number; readonly segment_bytes: number };
-}
-export interface RescueView {
-  readonly first_id: number;
-  readonly next_id: number;
-  readonly physical_timestamp: number;
-}
-export interface ArchiveView {
-  readonly timeline: string;
-  /** The oldest message that can be read. The cluster's own `first_id` is the oldest one on the nodes' disks. */
-  readonly first_id: number;
-  readonly seconds: number;
-}
-/** The response to `GET /cluster/archive`. */
-export interface ArchiveProgressView {
-  readonly lag_seconds: number | null;
-  readonly error: string | null;
-}
-export interface ClusterView extends Pick<ClusterStatus, 'revision' | 'format' | 'keep'> {
-  readonly first_id: number;
-  readonly archive?: ArchiveView;
-  readonly is_changing: boolean;
-  /** The most recent rescue, or null if there has been none. */
-  readonly rescue?: RescueView | null;
-  readonly nodes: readonly MemberView[];
-}
+import type { ArchiveProgress, ClusterStatus } from '../../actors/status.ts';
+import type { ClusterView, RescueView } from '../../api/cluster.ts';
 
 export const rescueView = (rescue: ClusterStatus['rescue']): RescueView | null =>
   rescue && { first_id: rescue.firstId, next_id: rescue.nextId, physical_timestamp: rescue.physicalSeconds };

@@ -1,17 +1,12 @@
 /** Turns the election's verdict on each node (R100) into what /health reports. Pure. */
 
 import type { NodeStatus } from '../../actors/status.ts';
+import type { HealthProblem, Recovery } from '../../api/health.ts';
+import type { Sickness } from '../../api/sicknesses.ts';
 import type { Fitness } from '../../protocol/election/fitness.ts';
 import { sayFitness, sayMs, saySlowDisks } from '../../protocol/election/fitnessWords.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
-import type { HealthProblem } from './healthProblem.ts';
-import { remedies, type Sickness, sicknessOf } from './sickness.ts';
-
-export interface Recovery {
-  readonly node: NodeId;
-  readonly cause: Sickness;
-  readonly rest_seconds: number;
-}
+import { remedies, sicknessOf } from './sickness.ts';
 
 export const sicknessCodes = {
   clock: 'CLOCK_WRONG',

@@ -7,6 +7,8 @@
 
 import type { NodeFacade } from '../../actors/facade.ts';
 import type { NodeStatus, RefusedPeer } from '../../actors/status.ts';
+import type { ClusterView } from '../../api/cluster.ts';
+import type { HealthProblem } from '../../api/health.ts';
 import { floorRelease } from '../../protocol/formats/logFormats.ts';
 import { archiveProblem } from './archiveProblems.ts';
 import {
@@ -18,9 +20,8 @@ import {
   named,
 } from './clusterAdvice.ts';
 import { hasMajority, reasonFor, stepsFor } from './clusterSteps.ts';
-import { type ClusterView, viewOf } from './clusterView.ts';
+import { viewOf } from './clusterView.ts';
 import { disagreeingClocks, sickNodes, slowMajority } from './fitnessProblems.ts';
-import type { HealthProblem } from './healthProblem.ts';
 import { limitUses } from './limitUse.ts';
 import { awaitsUpgrade } from './oldFormat.ts';
 import { spaceAdviceOf } from './space/advice.ts';

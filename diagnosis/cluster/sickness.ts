@@ -1,8 +1,6 @@
 /** What the tools call each cause of unfitness (R100), and what an operator can do about it. Pure, so browsers run it too. */
+import type { Sickness } from '../../api/sicknesses.ts';
 import type { Cause } from '../../protocol/election/fitness.ts';
-
-export const sicknesses = ['clock', 'slow_disk', 'hung_disk', 'unsteady'] as const;
-export type Sickness = (typeof sicknesses)[number];
 
 export const sicknessOf: Readonly<Record<Cause, Sickness>> = {
   clock: 'clock',

@@ -8,11 +8,13 @@
  *
  * Peers cannot distinguish a dead process from a dead network, so without a node's own history we only say that it was silent.
  */
+
+import type { Cause } from '../../api/incidentKinds.ts';
+import type { Absence, NodePast, PastEvent } from '../../api/incidentShapes.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
 import { covers, eventsOf, overlap, pastOf, type Span, votersAt } from './leaderTerms.ts';
 import { cutsBetween, cutsOf, isAccountedFor, lengthOf, linkFailures, slackMs, sum, withoutMajority } from './reach.ts';
 import { type SickSpell, sickSpellsIn, tooFewDisks } from './sickSpells.ts';
-import type { Absence, Cause, NodePast, PastEvent } from './view.ts';
 
 /** A stopping leader first transfers leadership. A stop request explains a loss of leadership for at most this long. */
 const stoppingMs = 10_000;

@@ -5,9 +5,11 @@
  * happen again after a restart. The node that received the call also records its line of the audit log. A change and its call
  * have the same revision.
  */
+
+import type { Incident, IncidentDetails } from '../../api/incidentKinds.ts';
+import type { NodePast, PastEvent } from '../../api/incidentShapes.ts';
 import { firstFormat } from '../../protocol/formats/logFormats.ts';
 import { unknown } from './causes.ts';
-import type { Incident, IncidentDetails, NodePast, PastEvent } from './view.ts';
 
 /** The nodes that are running and up to date all learn of a change within this time. */
 const spreadMs = 5000;

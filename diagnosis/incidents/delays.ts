@@ -4,9 +4,10 @@
  * Slices hold the same facts, but they get coarser with age and with the length of the requested period. A delay is never merged
  * afterwards, so it always leads to the same explanation.
  */
+
+import type { Calls, Delay } from '../../api/incidentShapes.ts';
 import type { KeptSlice } from './slices.ts';
 import { slowerThan, waitsOf } from './tally.ts';
-import type { Calls, Delay } from './view.ts';
 import { fewSlices, isUnusual, longMs, usualOf } from './waits.ts';
 
 /** Similar seconds are recorded as one delay, up to this length. */

@@ -2,10 +2,11 @@
  * A node's bounded list of events. Pure. Repeated reports of a lasting condition are merged into one event, and the events that
  * describe the current state (such as who leads) never expire.
  */
+
+import type { PastEvent } from '../../api/incidentShapes.ts';
 import { settingOf } from './changes.ts';
 import type { UntimedEvent } from './logEvents.ts';
 import { keptMs } from './slices.ts';
-import type { PastEvent } from './view.ts';
 
 export const maxEvents = 5000;
 /** The most events in one response. */

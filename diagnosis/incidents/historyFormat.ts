@@ -2,10 +2,11 @@
  * The file format of the incident history: a header line with the version, then one JSON array per line. Unreadable lines are
  * skipped, because the last line may be torn and a later release may add new kinds of entries.
  */
+
+import type { Absence, Delay, PastEvent } from '../../api/incidentShapes.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
 import type { KeptSlice } from './slices.ts';
 import type { Tally } from './tally.ts';
-import type { Absence, Delay, PastEvent } from './view.ts';
 
 export const historyVersion = 1;
 

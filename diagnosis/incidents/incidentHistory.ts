@@ -15,6 +15,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { LogTap } from '../../actors/logTap.ts';
 import type { LogFields, LogLines } from '../../actors/ports.ts';
+import type { Absence, Calls, Delay, NodePast, Waits } from '../../api/incidentShapes.ts';
 import { clockToleranceMs } from '../../protocol/election/agreedTime.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
 import { ClientWaits } from './clientWaits.ts';
@@ -25,7 +26,6 @@ import { type Entry, entriesIn, headerOf, lineOf, moved } from './historyFormat.
 import { eventOfLogLine, type UntimedEvent } from './logEvents.ts';
 import { aged, isQuiet, type KeptSlice, keptMs, shownOf } from './slices.ts';
 import { added, noTally, waitsOf } from './tally.ts';
-import type { Absence, Calls, Delay, NodePast, Waits } from './view.ts';
 import { fewSlices, isUnusual, tickMs } from './waits.ts';
 
 /** The file that stores the history. No call waits for the disk to finish a write. */
@@ -258,7 +258,7 @@ export class IncidentHistory {
     else this.#keep(observed);
   }
   /** Whether a link event only repeats the last one, as happens while an unreachable peer is redialled. */
-  #isOld({ kind, peer }: { readonly kind: string; readonly peer?: NodeId }): boolean {
+  #isOld({ kind, peer }: UntimedEvent): boolean {
     if (kind !== 'link_up' && kind !== 'link_down') return false;
     const last = this.#events.all.findLast(
       (event) =>

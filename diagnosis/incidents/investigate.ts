@@ -1,13 +1,13 @@
 /** Collects the histories of the reachable nodes, and judges what happened to the cluster in a period. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { NodeFacade } from '../../actors/facade.ts';
+import type { IncidentsView, NodePast } from '../../api/incidentShapes.ts';
 import { contextMs, type IncidentHistory } from './incidentHistory.ts';
 import { judging } from './judge.ts';
 import { isHeard, pastOf, type Span } from './leaderTerms.ts';
 import { hullOf } from './outages.ts';
 import { historyRequest, pastIn } from './recalled.ts';
 import type { Steps } from './steps.ts';
-import type { IncidentsView, NodePast } from './view.ts';
 
 interface Needs {
   readonly node: NodeFacade;

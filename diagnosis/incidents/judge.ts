@@ -7,6 +7,9 @@
  * We never claim anything that an unreachable node could disprove when it returns. A cause without evidence is `unknown`. We
  * judge everything that the histories hold and select the requested period last, so that the period cannot affect an explanation.
  */
+
+import type { Cause, Incident } from '../../api/incidentKinds.ts';
+import type { IncidentsView, Judgement, LeaderTerm, NodePast, Slice } from '../../api/incidentShapes.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
 import { leaderlessCause, unknown } from './causes.ts';
 import { changesIn } from './changes.ts';
@@ -15,7 +18,6 @@ import { byTime, hullOf, outagesIn } from './outages.ts';
 import { problemsIn } from './problems.ts';
 import { lengthOf, reconciled, sum, withoutMajority } from './reach.ts';
 import { atOnce, flatMapped, type Steps } from './steps.ts';
-import type { Cause, Incident, IncidentsView, Judgement, LeaderTerm, NodePast, Slice } from './view.ts';
 import { type Calls, delayOf, type Known, waitsAt, whyWaited } from './waits.ts';
 
 type Vacancy = Extract<Incident, { kind: 'no_leader' }>;

@@ -5,9 +5,11 @@
  * follower that loses its leader does not end the term, and a paused leader no longer leads even if it still thinks so when it
  * resumes. If the nodes that would know are unreachable, the period is left out.
  */
+
+import type { EventKind } from '../../api/incidentKinds.ts';
+import type { LeaderTerm, NodePast, PastEvent } from '../../api/incidentShapes.ts';
 import type { Epoch, NodeId } from '../../protocol/epoch.ts';
 import { flatMapped, type Steps } from './steps.ts';
-import type { EventKind, LeaderTerm, NodePast, PastEvent } from './view.ts';
 
 export interface Span {
   readonly from: number;

@@ -1,9 +1,10 @@
 /** Turns the node's log lines into the events of the incident history. Pure. */
 import type { LogFields } from '../../actors/ports.ts';
+import type { EventKind, Why } from '../../api/incidentKinds.ts';
+import type { PastEvent } from '../../api/incidentShapes.ts';
 import type { Cause } from '../../protocol/election/fitness.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
 import { sicknessOf } from '../cluster/sickness.ts';
-import type { EventKind, PastEvent, Why } from './view.ts';
 
 export type UntimedEvent = Omit<PastEvent, 'at' | 'until'>;
 

@@ -8,13 +8,15 @@
  * Each wait of a client is attributed to one outage. If an outage has no waits of its own, it shows the longest wait of the outages that
  * overlap it.
  */
+
+import type { Cause, Incident } from '../../api/incidentKinds.ts';
+import type { Harm, NodePast, Outage } from '../../api/incidentShapes.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
 import { unheard, unknown } from './causes.ts';
 import { covers, overlap, type Span } from './leaderTerms.ts';
 import { slackMs, sum } from './reach.ts';
 import { withNodes } from './sickSpells.ts';
 import { flatMapped, type Steps } from './steps.ts';
-import type { Cause, Harm, Incident, NodePast, Outage } from './view.ts';
 
 /** A preferred leader that has returned gets its leadership back within this time. That transfer belongs to the same outage. */
 const handBackMs = 40_000;

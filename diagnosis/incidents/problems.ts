@@ -1,9 +1,11 @@
 /** Finds problems with nodes, links, disks and clocks, and reports each once. Pure, so it runs on nodes and in browsers. */
+
+import type { Incident, OfKind } from '../../api/incidentKinds.ts';
+import type { NodePast } from '../../api/incidentShapes.ts';
 import { unknown } from './causes.ts';
 import { isHeard } from './leaderTerms.ts';
 import { cutsOf, linkFailures } from './reach.ts';
 import { sickSpellsIn } from './sickSpells.ts';
-import type { Incident, NodePast, OfKind } from './view.ts';
 
 /** Slow responses within this time of each other count as one incident. */
 const mergeWindowMs = 2000;

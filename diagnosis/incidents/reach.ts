@@ -4,9 +4,10 @@
  * A node records a lost connection in the same way whether its peer died, the peer stalled, it stalled itself, or the network
  * failed. So a link is blamed only for the time in which both of its ends are known to have been running.
  */
+
+import type { NodePast, PastEvent } from '../../api/incidentShapes.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
 import { covers, isHeard, overlap, pastOf, type Span, votersAt } from './leaderTerms.ts';
-import type { NodePast, PastEvent } from './view.ts';
 
 /** Tolerance for clock differences and the heartbeat interval. */
 export const slackMs = 300;

@@ -5,10 +5,10 @@
 import { deflateRaw, inflateRaw } from 'node:zlib';
 import type { PastOfPeer } from '../../actors/facade.ts';
 import type { Past } from '../../actors/ports.ts';
+import type { NodePast } from '../../api/incidentShapes.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
 import type { IncidentHistory, KeptPast } from './incidentHistory.ts';
 import type { Span } from './leaderTerms.ts';
-import type { NodePast } from './view.ts';
 
 /** The limit that `actors/` puts on a response (protocol/formats/watching.ts). */
 const maxPackedBytes = 128 * 1024;

@@ -3,11 +3,13 @@
  *
  * Every node records the verdict on every node, because a sick node may be unable to. Records that overlap make one spell.
  */
+
+import type { Cause, OfKind } from '../../api/incidentKinds.ts';
+import type { NodePast, PastEvent } from '../../api/incidentShapes.ts';
+import { sicknesses } from '../../api/sicknesses.ts';
 import { cooldownMsAfter } from '../../protocol/election/fitness.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
-import { sicknesses } from '../cluster/sickness.ts';
 import { overlap, type Span, votersAt } from './leaderTerms.ts';
-import type { Cause, NodePast, OfKind, PastEvent } from './view.ts';
 
 export interface SickSpell extends Span {
   readonly cause: OfKind<Cause, 'sick'>;

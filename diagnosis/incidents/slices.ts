@@ -1,6 +1,7 @@
 /** Request latencies in time slices, which are merged into longer ones as they age (downsampling). Pure. */
+
+import type { Slice } from '../../api/incidentShapes.ts';
 import { added, isEmpty, type Tally, waitsOf } from './tally.ts';
-import type { Slice } from './view.ts';
 
 export interface KeptSlice {
   readonly from: number;

@@ -2,7 +2,7 @@
  * A latency histogram whose buckets (classes) each grow by about a fifth. The histograms of consecutive periods can be added, so
  * percentiles stay correct when slices are merged.
  */
-import type { Waits } from './view.ts';
+import type { Waits } from '../../api/incidentShapes.ts';
 
 /** A sparse histogram: bucket, count, bucket, count … Most buckets are empty. */
 export type Counts = readonly number[];

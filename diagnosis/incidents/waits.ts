@@ -4,13 +4,15 @@
  *
  * If the known reasons together explain less than half of the wait, the cause is unknown.
  */
+
+import type { Cause, Incident } from '../../api/incidentKinds.ts';
+import type { Calls, Delay, LeaderTerm, NodePast, Slice, Waits } from '../../api/incidentShapes.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
 import { lasting, tooFewRunning, unknown, whyIsolated } from './causes.ts';
 import { eventsOf, overlap, pastOf, type Span, votersAt } from './leaderTerms.ts';
 import { cutsOf, linkFailures } from './reach.ts';
 import { sickSpellsIn, tooFewDisks } from './sickSpells.ts';
 import type { Steps } from './steps.ts';
-import type { Calls, Cause, Delay, Incident, LeaderTerm, NodePast, Slice, Waits } from './view.ts';
 
 export type { Calls };
 

@@ -1,7 +1,9 @@
 /** Turns the incidents from judge.ts into sentences, on nodes and in browsers. To add a language, add another `Words`. */
+
+import type { Cause, Incident, OfKind } from '../../api/incidentKinds.ts';
+import type { Outage } from '../../api/incidentShapes.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
 import { majorMs } from './outages.ts';
-import type { Cause, Incident, OfKind, Outage } from './view.ts';
 
 type Texts<Kinds extends { readonly kind: string }> = {
   /** `say` describes a nested cause in the same language. */

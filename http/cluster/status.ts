@@ -1,9 +1,9 @@
 /** The routes that report the node's own status: health, leader, state and Lamport time. */
 import type { NodeStatus } from '../../actors/status.ts';
+import type { HealthProblem } from '../../api/health.ts';
 import * as api from '../../api/health.ts';
 import { rescueView, roundedLag } from '../../diagnosis/cluster/clusterView.ts';
 import { recoveriesIn } from '../../diagnosis/cluster/fitnessProblems.ts';
-import type { HealthProblem } from '../../diagnosis/cluster/healthProblem.ts';
 import { problemsOf } from '../../diagnosis/cluster/problems.ts';
 import { compactionViewOf } from '../../diagnosis/cluster/space/compaction.ts';
 import { send, textType } from '../answer/answer.ts';

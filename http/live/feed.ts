@@ -9,9 +9,9 @@
  */
 import type { NodeFacade, Watching } from '../../actors/facade.ts';
 import type { NodeView, SeenView } from '../../actors/observation.ts';
+import type { Waits } from '../../api/incidentShapes.ts';
 import { type Hello, liveVersion, type Tick, type Want } from '../../api/live/protocol.ts';
 import { countFailingStreams, countOpenLetters } from '../../database/reading/groupState.ts';
-import type { Waits } from '../../diagnosis/incidents/view.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
 import type { Chaos } from '../chaos.ts';
 import type { GroupMonitor } from '../health/groupMonitor.ts';

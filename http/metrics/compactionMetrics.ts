@@ -1,7 +1,7 @@
 /** The metrics about compaction. They are absent until the node has read its log. */
 import type { NodeStatus } from '../../actors/status.ts';
+import { holdCauses } from '../../api/spaceShapes.ts';
 import { compactionViewOf } from '../../diagnosis/cluster/space/compaction.ts';
-import { holdCauses } from '../../diagnosis/cluster/space/spaceView.ts';
 import { counter, type Family, gauge } from './prometheus.ts';
 
 export function compactionFamilies(status: NodeStatus): Family[] {

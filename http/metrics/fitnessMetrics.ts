@@ -1,7 +1,8 @@
 /** The metrics about the nodes' fitness to lead (R100), and the measurements behind it. */
 import type { NodeStatus } from '../../actors/status.ts';
+import { sicknesses } from '../../api/sicknesses.ts';
 import { verdictsIn } from '../../diagnosis/cluster/fitnessProblems.ts';
-import { sicknesses, sicknessOf } from '../../diagnosis/cluster/sickness.ts';
+import { sicknessOf } from '../../diagnosis/cluster/sickness.ts';
 import { type Family, gauge } from './prometheus.ts';
 
 const seconds = (ms: number | null): number | null => (ms === null ? null : Math.round(ms * 1000) / 1e6);

@@ -11,8 +11,8 @@
  *
  *   said the data disk /dev/disk/by-id/google-data is not attached
  */
-import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
-import type { CompactionView } from '../../diagnosis/cluster/space/spaceView.ts';
+import type { ClusterView } from '../../api/cluster.ts';
+import type { CompactionView } from '../../api/spaceShapes.ts';
 import { asObject } from './step.ts';
 import { jsonOf } from './world.ts';
 

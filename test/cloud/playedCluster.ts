@@ -5,7 +5,7 @@
  * requests to a node for a while after draining starts, and does not retry failed writes.
  */
 
-import type { ClusterView, MemberView } from '../../diagnosis/cluster/clusterView.ts';
+import type { ClusterView, MemberView } from '../../api/cluster.ts';
 import { placesOf, zonesByDefault } from '../../scripts/cloud/layout.ts';
 import type { Outcome } from '../../scripts/cloud/world.ts';
 import { digest, FakeCloudWorld, failure, fine, missing } from './cloudWorld.ts';
@@ -201,7 +201,7 @@ export class FakeCloudCluster {
   #cluster(leader: number): ClusterView {
     const member = (id: number, role: 'votes' | 'copies', disk: string, isUp: boolean): MemberView => ({
       ...{ id, role, disk, release: '0.4.0', format: 3, address: null, missing: 0 },
-      ...{ is_leader: isUp && id === leader, is_up: isUp },
+      ...{ is_leader: isUp && id === leader, is_up: isUp, log_bytes: null, free_bytes: null },
     });
     const nodes = [...this.vms.values()].flatMap((vm) => [
       member(vm.id, 'votes', 'first', vm.votes && this.#isUp(vm)),
@@ -213,6 +213,7 @@ export class FakeCloudCluster {
       first_id: 1,
       keep: { bytes: 0, seconds: 0 },
       is_changing: false,
+      rescue: null,
       nodes,
     };
   }

@@ -1,5 +1,5 @@
 /** What a node answered just before its folder was saved (`recording.json.gz`), and how to ask another node the same. */
-import type { IncidentsView } from '../../diagnosis/incidents/view.ts';
+import type { IncidentsView } from '../../api/incidentShapes.ts';
 import type { HttpAnswer, HttpCall, RealNode } from '../support/realCluster.ts';
 import type { Envelope } from '../support/shopLoad.ts';
 import { ok } from '../support/wholeReads.ts';

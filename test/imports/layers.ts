@@ -1,7 +1,7 @@
 /**
  * Which layer of the project may import which:
  *
- *   protocol, database <- actors <- transport, storage, diagnosis <- api <- http <- server <- command <- scripts
+ *   protocol, database <- actors <- transport, storage, api <- diagnosis <- http <- server <- command <- scripts
  *
  * The last three also use the client, but like all code outside `client/` and `test/`, only through the modules in `library`.
  * The rules between `protocol/` and `database/` are in database.ts.
@@ -35,7 +35,7 @@ const logFormats = 'protocol/formats/logFormats.ts';
 const pure = ['protocol/', 'database/'];
 const edge = ['actors/ports.ts', 'actors/facade.ts', 'actors/status.ts', 'actors/observation.ts', ...pure];
 /** The server modules whose types the dashboard may import. None of their code may reach the browser. */
-const shown = ['api/', ...['actors/status.ts', 'actors/observation.ts', ...pure], 'diagnosis/incidents/view.ts'];
+const shown = ['api/', ...['actors/status.ts', 'actors/observation.ts', ...pure]];
 /** Pure modules shared by the node and the dashboard, which must agree on the data that is sent. They import no server code. */
 const atBothEnds = [
   jobNames,
@@ -50,10 +50,11 @@ const atBothEnds = [
   unknown,
   'api/covers.ts',
   'api/jsonReadings.ts',
+  'api/sicknesses.ts',
   ...['api/live/newest.ts', 'api/live/packedMessages.ts', 'api/live/packedTrace.ts'],
   ...['diagnosis/cluster/clusterSteps.ts', 'diagnosis/cluster/clusterView.ts', 'diagnosis/cluster/oldFormat.ts'],
   ...['protocol/election/fitness.ts', 'diagnosis/cluster/sickness.ts', 'diagnosis/incidents/sickSpells.ts'],
-  ...['compaction', 'size', 'sizeLimit', 'spaceView', 'words'].map((name) => `diagnosis/cluster/space/${name}.ts`),
+  ...['compaction', 'size', 'sizeLimit', 'words'].map((name) => `diagnosis/cluster/space/${name}.ts`),
   ...['judge', 'leaderTerms', 'causes', 'steps', 'waits', 'problems', 'changes', 'outages', 'reach', 'words'].map(
     (name) => `diagnosis/incidents/${name}.ts`,
   ),
@@ -89,11 +90,11 @@ const rules: readonly Rule[] = [
   { of: 'transport/', may: ['transport/', 'actors/ports.ts', ...pure, 'node:', 'ws'] },
   { of: 'storage/archive/s3.ts', may: ['storage/archive/', 'aws4fetch'] },
   { of: 'storage/', may: ['storage/', 'actors/ports.ts', ...pure, 'node:'] },
-  { of: 'diagnosis/', may: ['diagnosis/', ...edge, 'actors/logTap.ts', 'node:timers/promises', 'node:zlib'] },
+  { of: 'diagnosis/', may: ['diagnosis/', 'api/', ...edge, 'actors/logTap.ts', 'node:timers/promises', 'node:zlib'] },
   // The declarations do no I/O and know no handler, so that the clients can take their types from them.
   { of: 'api/parsing/', may: [...belowToolkit, 'node:buffer'] },
   { of: 'api/schema/', may: ['api/schema/', ...belowToolkit] },
-  { of: 'api/', may: ['api/', 'diagnosis/', ...edge] },
+  { of: 'api/', may: ['api/', ...edge] },
   { of: 'http/metrics/processMetrics.ts', may: ['http/metrics/', 'http/health/', 'package.json'] },
   { of: 'http/', may: ['http/', 'api/', 'diagnosis/', ...edge, 'node:', 'koa', 'koa-static', '@koa/router', 'ws'] },
   // The client also runs in browsers and needs only `fetch`. In Node it uses the ws package for WebSockets.

@@ -1,7 +1,7 @@
 /** The Helm release `log` in a namespace of its own: what an operator does to it, and what can be seen of it. */
 import { deepStrictEqual } from 'node:assert';
 import { isDeepStrictEqual } from 'node:util';
-import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
+import type { ClusterView } from '../../api/cluster.ts';
 import type { Ended } from '../image/ownPodman.ts';
 import { getObject, isReady, listObjects, type WithConditions } from './api.ts';
 import { apply, waitFor } from './kubernetes.ts';

@@ -3,7 +3,7 @@ import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
+import type { ClusterView } from '../../api/cluster.ts';
 import { type Ran, run } from '../command/running.ts';
 import { messagesIn } from '../history/messages.ts';
 import { withInProcessCluster, withRunningInProcess } from '../support/inProcessCluster.ts';

@@ -2,7 +2,7 @@
 import { rmSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
+import type { ClusterView } from '../../api/cluster.ts';
 import { inProcess, withRunningInProcess } from '../support/inProcessCluster.ts';
 import { startLoad } from '../support/loadClient.ts';
 import { statusSays, succeeds } from '../support/operator.ts';

@@ -7,7 +7,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
+import type { ClusterView } from '../../api/cluster.ts';
 import { Cable } from '../../scripts/wan/cable.ts';
 import { BucketView } from '../../tools/harness/bucketView.ts';
 import { startSeaweed } from '../../tools/harness/seaweed.ts';

@@ -1,10 +1,11 @@
 /** Tests the incident history of three simulated nodes. It must be accurate to a heartbeat, and never wrong during an outage. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import type { Cause, Incident } from '../../api/incidentKinds.ts';
+import type { Judgement, Outage } from '../../api/incidentShapes.ts';
 import { changesIn } from '../../diagnosis/incidents/changes.ts';
 import { investigate } from '../../diagnosis/incidents/investigate.ts';
 import type { Span } from '../../diagnosis/incidents/leaderTerms.ts';
-import type { Cause, Incident, Judgement, Outage } from '../../diagnosis/incidents/view.ts';
 import { causeWords, sentence } from '../../diagnosis/incidents/words.ts';
 import { heartbeatMs, RecordedCluster } from '../support/recordedCluster.ts';
 import { SeededRandom } from '../support/seededRandom.ts';

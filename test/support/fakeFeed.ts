@@ -5,6 +5,7 @@ import { extname, join } from 'node:path';
 import { type WebSocket, WebSocketServer } from 'ws';
 import type { LinkView, MessageView, MetricsView, NodeView, StatusView } from '../../actors/observation.ts';
 import type { ClusterStatus } from '../../actors/status.ts';
+import type { IncidentsView } from '../../api/incidentShapes.ts';
 import { packedMessages } from '../../api/live/packedMessages.ts';
 import { packed } from '../../api/live/packedTrace.ts';
 import {
@@ -15,8 +16,7 @@ import {
   type Tick,
   type Want,
 } from '../../api/live/protocol.ts';
-import type { SpaceAdvice } from '../../diagnosis/cluster/space/spaceView.ts';
-import type { IncidentsView } from '../../diagnosis/incidents/view.ts';
+import type { SpaceAdvice } from '../../api/spaceShapes.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
 import { built } from '../../tools/harness/built.ts';
 import { exampleIncidents } from './incidents.ts';

@@ -3,9 +3,9 @@
  * and has leadership transferred back to it. Later its link to 8001 is slow, and finally one write is slow for an unknown reason.
  */
 
+import type { IncidentsView, NodePast, PastEvent, Slice, Waits } from '../../api/incidentShapes.ts';
 import { outagesIn } from '../../diagnosis/incidents/outages.ts';
 import { atOnce } from '../../diagnosis/incidents/steps.ts';
-import type { IncidentsView, NodePast, PastEvent, Slice, Waits } from '../../diagnosis/incidents/view.ts';
 import type { Epoch, NodeId } from '../../protocol/epoch.ts';
 
 export const threeOClock = Date.UTC(2026, 11, 20, 3);

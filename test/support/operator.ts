@@ -1,6 +1,6 @@
 /** An operator at a real cluster, who reads what `status` and `/health` say and runs the commands that they print. */
 import * as assert from 'uvu/assert';
-import type { HealthProblem } from '../../diagnosis/cluster/healthProblem.ts';
+import type { HealthProblem } from '../../api/health.ts';
 import type { RealNode } from '../../tools/harness/realNode.ts';
 import { type Ran, run } from '../command/running.ts';
 import { until, untilTrue } from './waiting.ts';

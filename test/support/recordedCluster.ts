@@ -1,9 +1,9 @@
 /** Three simulated nodes, each with an incident history and a writer. */
 import type { LogLines } from '../../actors/ports.ts';
+import type { Judgement, NodePast } from '../../api/incidentShapes.ts';
 import { type HistoryFile, IncidentHistory } from '../../diagnosis/incidents/incidentHistory.ts';
 import { judge } from '../../diagnosis/incidents/judge.ts';
 import type { Span } from '../../diagnosis/incidents/leaderTerms.ts';
-import type { Judgement, NodePast } from '../../diagnosis/incidents/view.ts';
 import { tickMs } from '../../diagnosis/incidents/waits.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
 import type { Change } from '../../protocol/membership/changes.ts';

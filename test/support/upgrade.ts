@@ -1,7 +1,7 @@
 /** Clients for a cluster whose nodes run different releases, and the checks to make at the end. */
 import { statSync } from 'node:fs';
 import * as assert from 'uvu/assert';
-import type { IncidentsView } from '../../diagnosis/incidents/view.ts';
+import type { IncidentsView } from '../../api/incidentShapes.ts';
 import { isDone } from '../history/facts.ts';
 import type { Append, Event, Read } from '../history/history.ts';
 import { LiveClient } from './liveClient.ts';

@@ -9,7 +9,7 @@
  *   …/writes-8001@2026-12-21T03:00:31.000Z                  selects the write latency at 8001 at that time
  */
 
-import type { Outage } from '../../diagnosis/incidents/view.ts';
+import type { Outage } from '../../api/incidentShapes.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
 import { decodeAddress } from '../messages/parseAddress.ts';
 

@@ -1,6 +1,8 @@
 /** Explains the moment that the user selected: a peak in a chart, or an incident. Pure. */
+
+import type { Incident } from '../../api/incidentKinds.ts';
+import type { IncidentsView, NodePast, Outage, Slice } from '../../api/incidentShapes.ts';
 import { explain } from '../../diagnosis/incidents/judge.ts';
-import type { Incident, IncidentsView, NodePast, Outage, Slice } from '../../diagnosis/incidents/view.ts';
 import type { Calls } from '../../diagnosis/incidents/waits.ts';
 import { type Chosen, nameOfOutage } from './address.ts';
 import { isCall } from './drawing.ts';

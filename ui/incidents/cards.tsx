@@ -6,8 +6,9 @@
  */
 import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
+import type { Incident } from '../../api/incidentKinds.ts';
+import type { IncidentsView, Outage } from '../../api/incidentShapes.ts';
 import { byHarm } from '../../diagnosis/incidents/outages.ts';
-import type { Incident, IncidentsView, Outage } from '../../diagnosis/incidents/view.ts';
 import { factsOf, sentence } from '../../diagnosis/incidents/words.ts';
 import { format } from '../preferences.ts';
 import { nameOfOutage } from './address.ts';

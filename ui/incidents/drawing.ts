@@ -4,7 +4,8 @@
  * Each column shows the longest wait in its interval, so downsampling never hides a peak. Periods without data are left empty.
  */
 
-import type { Incident, IncidentsView, NodePast, Outage, Slice } from '../../diagnosis/incidents/view.ts';
+import type { Incident } from '../../api/incidentKinds.ts';
+import type { IncidentsView, NodePast, Outage, Slice } from '../../api/incidentShapes.ts';
 import type { Calls } from '../../diagnosis/incidents/waits.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
 

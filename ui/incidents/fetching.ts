@@ -1,7 +1,7 @@
 /** Fetches `GET /incidents`, for the incidents page and for the overview. */
 import { effect } from '@preact/signals';
+import type { Waits } from '../../api/incidentShapes.ts';
 import type { RouteQuery } from '../../client/wire.ts';
-import type { Waits } from '../../diagnosis/incidents/view.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
 import { call } from '../api.ts';
 import { isLive, state } from '../live.ts';

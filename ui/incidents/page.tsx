@@ -2,7 +2,7 @@
  * The incidents page: why was the cluster slow, or without a leader, at three o'clock? Shows all nodes' history on one timeline.
  */
 import { useSignal } from '@preact/signals';
-import type { IncidentsView } from '../../diagnosis/incidents/view.ts';
+import type { IncidentsView } from '../../api/incidentShapes.ts';
 import { factsOf, sentence } from '../../diagnosis/incidents/words.ts';
 import { useSubscription } from '../live.ts';
 import { format } from '../preferences.ts';

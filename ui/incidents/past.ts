@@ -7,7 +7,7 @@
 
 import { computed, signal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
-import type { IncidentsView } from '../../diagnosis/incidents/view.ts';
+import type { IncidentsView } from '../../api/incidentShapes.ts';
 import { place, route } from '../address.ts';
 import { download } from '../download.ts';
 import { asOfNodeMs, isLive } from '../live.ts';

@@ -4,8 +4,9 @@
  * We take only the nodes' raw records, and derive the incidents from them again. Data from another release is therefore shown in
  * the same way, and anything that this release does not know is left out.
  */
+
+import type { IncidentsView, NodePast, PastEvent, Slice, Waits } from '../../api/incidentShapes.ts';
 import { judge } from '../../diagnosis/incidents/judge.ts';
-import type { IncidentsView, NodePast, PastEvent, Slice, Waits } from '../../diagnosis/incidents/view.ts';
 import { isObject } from '../json.ts';
 
 /** Why a file cannot be shown. `detail` locates the problem. */

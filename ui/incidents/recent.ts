@@ -1,7 +1,8 @@
 /** Keeps the outages of the last hour up to date. After the first request, it asks only about what can still change. Pure. */
+
+import type { IncidentsView, Outage } from '../../api/incidentShapes.ts';
 import type { RouteQuery } from '../../client/wire.ts';
 import { byHarm, isNodeLoss } from '../../diagnosis/incidents/outages.ts';
-import type { IncidentsView, Outage } from '../../diagnosis/incidents/view.ts';
 
 export interface Recent {
   /** Sorted by their start. */

@@ -3,7 +3,7 @@
  *
  * A click selects the highest peak nearby. For the keyboard it is a slider, whose arrow keys step from one column to the next.
  */
-import type { NodePast, Slice } from '../../diagnosis/incidents/view.ts';
+import type { NodePast, Slice } from '../../api/incidentShapes.ts';
 import type { Calls } from '../../diagnosis/incidents/waits.ts';
 import { format } from '../preferences.ts';
 import { columnsOf, heightOf, levelsOf, pathOf, peakAt, type Span, shareOf, untoldOf } from './drawing.ts';

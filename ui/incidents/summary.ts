@@ -1,5 +1,5 @@
 /** The headline of an outage, for its card, the chart and the overview. */
-import type { Outage } from '../../diagnosis/incidents/view.ts';
+import type { Outage } from '../../api/incidentShapes.ts';
 import { causeWords } from '../../diagnosis/incidents/words.ts';
 import { words } from './texts.ts';
 

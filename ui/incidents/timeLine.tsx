@@ -1,6 +1,6 @@
 /** The timeline: client latencies, and below them the cluster's incidents. */
 
-import type { IncidentsView } from '../../diagnosis/incidents/view.ts';
+import type { IncidentsView } from '../../api/incidentShapes.ts';
 import { sentence } from '../../diagnosis/incidents/words.ts';
 import { nameOfOutage } from './address.ts';
 import { nameOf } from './answer.ts';

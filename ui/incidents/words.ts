@@ -1,6 +1,6 @@
 /** The texts of the incidents page. The English sentences about incidents come from diagnosis/incidents/words.ts. Pure. */
 
-import type { Cause, Incident, OfKind } from '../../diagnosis/incidents/view.ts';
+import type { Cause, Incident, OfKind } from '../../api/incidentKinds.ts';
 import {
   duration,
   english,

@@ -1,10 +1,10 @@
 /** Values that the cluster page derives from the cluster status. Pure. */
 
 import type { ClusterNode, ClusterStatus } from '../../actors/status.ts';
+import type { CompactionView } from '../../api/spaceShapes.ts';
 import { hasMajority, reasonFor, stepsFor } from '../../diagnosis/cluster/clusterSteps.ts';
 import { viewOf } from '../../diagnosis/cluster/clusterView.ts';
 import { shrinksToFit } from '../../diagnosis/cluster/space/compaction.ts';
-import type { CompactionView } from '../../diagnosis/cluster/space/spaceView.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
 import type { Member } from '../cluster.ts';
 import type { Health } from '../health.ts';

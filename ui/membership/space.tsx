@@ -1,5 +1,5 @@
 /** How much of the serving node's log is live, and its advice about disk space. */
-import type { SpaceView } from '../../diagnosis/cluster/space/spaceView.ts';
+import type { SpaceView } from '../../api/spaceShapes.ts';
 import {
   deletedLines,
   holdText,

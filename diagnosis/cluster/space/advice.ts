@@ -6,8 +6,17 @@
 
 import type { StreamsView } from '../../../actors/facade.ts';
 import type { NodeStatus } from '../../../actors/status.ts';
+import type { ClusterView, MemberView } from '../../../api/cluster.ts';
+import type {
+  CompactionView,
+  DeletedAdvice,
+  FinishedLetters,
+  KeptAdvice,
+  LimitStep,
+  RoomAdvice,
+  SpaceAdvice,
+} from '../../../api/spaceShapes.ts';
 import { liveBytesOf, roomToResumeOf, steadyLogBytesOf } from '../../../database/table/space.ts';
-import type { ClusterView, MemberView } from '../clusterView.ts';
 import { compactionViewOf, goesOnByItself, isTurnedOff, settledBytesOf } from './compaction.ts';
 import { largestFinishedLetters } from './finishedLetters.ts';
 import { largestPrefixes, type MayRead } from './keptPrefixes.ts';
@@ -20,15 +29,6 @@ import {
   rounded,
   voterDisksOf,
 } from './sizeLimit.ts';
-import type {
-  CompactionView,
-  DeletedAdvice,
-  FinishedLetters,
-  KeptAdvice,
-  LimitStep,
-  RoomAdvice,
-  SpaceAdvice,
-} from './spaceView.ts';
 import type { Survey } from './survey.ts';
 
 export interface SpaceFacts {

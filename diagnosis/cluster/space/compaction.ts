@@ -1,8 +1,8 @@
 /** What a node says about compaction: how much of its log is live, and what keeps it from freeing the rest. Pure. */
 import type { NodeStatus } from '../../../actors/status.ts';
-import type { ClusterView } from '../clusterView.ts';
+import type { ClusterView } from '../../../api/cluster.ts';
+import type { CompactionHold, CompactionView } from '../../../api/spaceShapes.ts';
 import { advisedShare, voterDisksOf } from './sizeLimit.ts';
-import type { CompactionHold, CompactionView } from './spaceView.ts';
 
 type Status = Pick<NodeStatus, 'nodeId' | 'compaction'>;
 

@@ -1,6 +1,7 @@
 /** Gathers from a node the facts that the advice about disk space is based on. */
 import { isError, type NodeFacade } from '../../../actors/facade.ts';
 import type { NodeStatus } from '../../../actors/status.ts';
+import type { SpaceView } from '../../../api/spaceShapes.ts';
 import { viewOf } from '../clusterView.ts';
 import {
   deletedAdviceOf,
@@ -13,7 +14,6 @@ import {
 import { compactionViewOf } from './compaction.ts';
 import { estimateDeletedBytes } from './deletedBytes.ts';
 import type { MayRead } from './keptPrefixes.ts';
-import type { SpaceView } from './spaceView.ts';
 import { surveyOf } from './survey.ts';
 import { warningOfDeleted } from './words.ts';
 

@@ -1,7 +1,7 @@
 /** Finds the dead letters that were discarded or replayed. They are neither kept data nor garbage, so no other advice names them. Pure. */
 
 import type { StreamsView } from '../../../actors/facade.ts';
-import type { FinishedLetters } from './spaceView.ts';
+import type { FinishedLetters } from '../../../api/spaceShapes.ts';
 
 export const cleanCommandOf = (group: string): string => `group ${group} --clean`;
 

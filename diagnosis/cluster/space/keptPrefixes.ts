@@ -1,6 +1,7 @@
 /** Finds the prefixes that hold most of the kept data, and the commands that remove it. The work is bounded for any table. */
 
 import type { StreamsView } from '../../../actors/facade.ts';
+import type { KeptPrefix, Removal } from '../../../api/spaceShapes.ts';
 import type { PackedMap } from '../../../database/collections/packedMap.ts';
 import { countsOf, isActive, queueNamed } from '../../../database/reading/jobState.ts';
 import { deadLettersOf } from '../../../database/schema/groupRows.ts';
@@ -9,7 +10,6 @@ import { prefixOf, queueNameOf, queueNamePattern } from '../../../database/schem
 import type { Timer } from '../../../database/schema/timers.ts';
 import { copyOverheadOf } from '../../../database/table/space.ts';
 import { cleanCommandOf } from './finishedLetters.ts';
-import type { KeptPrefix, Removal } from './spaceView.ts';
 
 type Table = StreamsView['table'];
 /** Says whether the caller may read a stream, or with `orders/*` all streams below a prefix. */

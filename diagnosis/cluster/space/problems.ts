@@ -1,12 +1,12 @@
 /** What /health says about disk space. */
 import type { ClusterStatus, NodeStatus } from '../../../actors/status.ts';
+import type { SpaceAdvice } from '../../../api/spaceShapes.ts';
 import { heldBackByArchive } from '../archiveProblems.ts';
 import { named } from '../clusterAdvice.ts';
 import { reasonFor, stepsFor } from '../clusterSteps.ts';
 import { viewOf } from '../clusterView.ts';
 import { nearlyFullShare } from './advice.ts';
 import { shrinksToFit } from './compaction.ts';
-import type { SpaceAdvice } from './spaceView.ts';
 import { english, holdText, keptLines, type Line, letterLines, roomLines } from './words.ts';
 
 export interface SpaceProblem {

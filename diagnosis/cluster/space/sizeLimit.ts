@@ -1,5 +1,5 @@
 /** Which size limits fit the disks of a cluster, and how to ask for one. Pure. */
-import type { ClusterView, MemberView } from '../clusterView.ts';
+import type { ClusterView, MemberView } from '../../../api/cluster.ts';
 
 const bytesInGb = 1e9;
 const secondsInDay = 86_400;

@@ -1,6 +1,14 @@
 /** Puts the advice about disk space into sentences. Pure. The dashboard has the same ones in Spanish. */
+
+import type {
+  CompactionHold,
+  DeletedAdvice,
+  FinishedLetters,
+  KeptAdvice,
+  LimitStep,
+  RoomAdvice,
+} from '../../../api/spaceShapes.ts';
 import { sizeOf } from './size.ts';
-import type { CompactionHold, DeletedAdvice, FinishedLetters, KeptAdvice, LimitStep, RoomAdvice } from './spaceView.ts';
 
 /** If there is a command, the text leads up to it. Otherwise the text is whole sentences. */
 export interface Line {

@@ -1,9 +1,9 @@
 /** How a list of voters is planned, and which command is suggested next. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import type { ClusterView, MemberView } from '../../../api/cluster.ts';
 import { faultOfVoters, idsIn, planOf } from '../../../command/cluster/electorate.ts';
 import { keepLess, stepsFor } from '../../../diagnosis/cluster/clusterSteps.ts';
-import type { ClusterView, MemberView } from '../../../diagnosis/cluster/clusterView.ts';
 
 /** Builds a view from entries such as `8001 votes`, `8003 votes down` and `8003 copies`. Each gets its own disk, and 8002 leads. */
 function clusterOf(words: string, more: Partial<ClusterView> = {}): ClusterView {
@@ -30,6 +30,7 @@ function clusterOf(words: string, more: Partial<ClusterView> = {}): ClusterView 
     first_id: 1,
     keep: { bytes: 0, seconds: 0 },
     is_changing: false,
+    rescue: null,
     nodes,
     ...more,
   };
@@ -126,6 +127,9 @@ Next('sets a size limit that fits the smallest disk of a voter, before it fills 
   const week = { bytes: 0, seconds: 7 * 86_400 };
   assert.is(keepLess({ ...cluster, nodes: nodes(0.1) }, week, 30e9), null);
   assert.is(keepLess({ ...cluster, nodes: nodes(0.1) }, week, 60e9)?.command, 'retention --days 7 --gb 40');
-  assert.is(keepLess({ ...cluster, nodes: cluster.nodes.map(({ log_bytes: _, ...old }) => old) }, week, 60e9), null);
+  assert.is(
+    keepLess({ ...cluster, nodes: cluster.nodes.map((node) => ({ ...node, log_bytes: null })) }, week, 60e9),
+    null,
+  );
 });
 Next.run();

@@ -1,9 +1,9 @@
 /** The advice about disk space, for real streams on disks whose sizes are made up. */
 import * as assert from 'uvu/assert';
 import type { NodeStatus } from '../../../actors/status.ts';
+import type { CompactionView, SpaceView } from '../../../api/spaceShapes.ts';
 import { connect } from '../../../client/node.ts';
 import { estimateDeletedBytes } from '../../../diagnosis/cluster/space/deletedBytes.ts';
-import type { CompactionView, SpaceView } from '../../../diagnosis/cluster/space/spaceView.ts';
 import { makeToken, tokensIn } from '../../../http/auth/tokenFile.ts';
 import { minRetainedBytesOf } from '../../../protocol/membership/changes.ts';
 import { adviceFor } from '../../../ui/membership/parts.ts';

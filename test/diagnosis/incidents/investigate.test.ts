@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import type { NodePast } from '../../../api/incidentShapes.ts';
 import { investigate } from '../../../diagnosis/incidents/investigate.ts';
-import type { NodePast } from '../../../diagnosis/incidents/view.ts';
 
 const Investigation = suite('an investigation of incidents');
 

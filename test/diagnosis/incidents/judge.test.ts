@@ -1,11 +1,11 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import type { Absence, NodePast, PastEvent } from '../../../api/incidentShapes.ts';
 import { leaderlessCause } from '../../../diagnosis/incidents/causes.ts';
 import { explain, judge } from '../../../diagnosis/incidents/judge.ts';
 import { votersAt } from '../../../diagnosis/incidents/leaderTerms.ts';
 import { byHarm } from '../../../diagnosis/incidents/outages.ts';
 import { linkFailures } from '../../../diagnosis/incidents/reach.ts';
-import type { Absence, NodePast, PastEvent } from '../../../diagnosis/incidents/view.ts';
 import { causeWords, duration, factsOf, sentence } from '../../../diagnosis/incidents/words.ts';
 import type { NodeId } from '../../../protocol/epoch.ts';
 import { exampleIncidents, threeOClock } from '../../support/incidents.ts';

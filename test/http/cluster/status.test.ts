@@ -3,7 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { MetricsReading } from '../../../actors/facade.ts';
 import type { ClusterNode, NodeStatus } from '../../../actors/status.ts';
-import type { HealthProblem } from '../../../diagnosis/cluster/healthProblem.ts';
+import type { HealthProblem } from '../../../api/health.ts';
 import { exposition } from '../../../http/metrics/prometheus.ts';
 import { parseExposition } from '../../support/expositionParser.ts';
 import { requestError } from '../../support/faultyFacade.ts';

@@ -1,6 +1,6 @@
 /** Measures what the processes of the long life use, and compares the last third of a run with the middle one. */
 import { readdirSync, statfsSync } from 'node:fs';
-import type { HealthProblem } from '../../../diagnosis/cluster/healthProblem.ts';
+import type { HealthProblem } from '../../../api/health.ts';
 import { familyCpuMs, residentMiB } from '../../../tools/bench/engine/usage.ts';
 import type { Disks } from '../../torture/root/disks.ts';
 import type { Customers } from './customers.ts';

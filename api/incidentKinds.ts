@@ -1,124 +1,14 @@
-/**
- * The types of the `GET /incidents` response: each node's history for a period, and the conclusions drawn from them.
- *
- * All times (`from`, `to`, `at`, `until`) are Unix milliseconds on the responding node's history clock (historyClock.ts), to
- * which its peers' times are converted. The names of durations end in `_ms`. Unknown values are absent, null or `unknown`, and
- * are never guessed.
- */
-import type { Epoch, NodeId } from '../../protocol/epoch.ts';
-import type { Sickness } from '../cluster/sickness.ts';
+/** The kinds of events, incidents and causes in `GET /incidents`, with the fields of each. incidentShapes.ts has the whole response. */
+import type { NodeId } from '../protocol/epoch.ts';
+import type { Sickness } from './sicknesses.ts';
 
-export interface IncidentsView extends Judgement {
-  /** The responding node. */
-  readonly node: NodeId;
-  /** The requested period. `to` is never later than now. */
-  readonly from: number;
-  readonly to: number;
-  /** One history per node, sorted by id. */
-  readonly nodes: readonly NodePast[];
-}
+export const absenceKinds = [
+  'stopped', // it was asked to stop
+  'died', // its process ended in another way, and `from` is its last history entry, which may be a few seconds too early
+  'paused', // its process was suspended, or its event loop was blocked
+] as const;
 
-// ------------------------------------------------------------------------------------------------- a node's history
-
-export interface NodePast {
-  readonly id: NodeId;
-  /** `itself`: the responding node. `unreachable`: it gave no readable answer in time. */
-  readonly heard: 'itself' | 'answered' | 'unreachable';
-  /** How far its history's clock is ahead of the responding node's, and the margin of error. Null unless it answered. */
-  readonly clock: { readonly ahead_ms: number; readonly within_ms: number } | null;
-  /** The start of its history, at most 7 days ago. Null unless it answered. */
-  readonly since: number | null;
-  /**
-   * Sorted by time, and limited to the newest if there are very many. Events older than `from` are included if they describe the
-   * state at that time, such as who led.
-   */
-  readonly events: readonly PastEvent[];
-  /** Sorted and non-overlapping. Periods without requests have no slice. Older slices are longer: 1 s, 10 s, a minute or more. */
-  readonly slices: readonly Slice[];
-  /** Sorted by time. The node records these itself, so an absence appears only after it has returned. */
-  readonly absences: readonly Absence[];
-  /** A saved file may lack them. The slices are then used instead. */
-  readonly delays?: readonly Delay[];
-  /** Events, absences and delays reach beyond the requested period, so that outages are judged whole. This is where they end. */
-  readonly until?: number;
-}
-
-export type Calls = 'writes' | 'reads';
-/** A period in which calls at one node failed or took more than 100 ms. */
-export interface Delay {
-  readonly calls: Calls;
-  readonly from: number;
-  readonly to: number;
-  readonly max_ms: number;
-  readonly failed: number;
-  /** The number of slow calls, and how many of them were still waiting at `to`. */
-  readonly waited?: number;
-  readonly waiting: number;
-  /** The node's calls usually take this long, so it is an incident only if something explains it. */
-  readonly is_usual: boolean;
-}
-
-/** A period in which a node did not run. */
-export interface Absence {
-  readonly from: number;
-  readonly to: number;
-  /**
-   * `stopped`: it was asked to stop. `died`: its process ended in another way, and `from` is its last history entry, which may be
-   * a few seconds too early. `paused`: its process was suspended, or its event loop was blocked.
-   */
-  readonly kind: 'stopped' | 'died' | 'paused';
-}
-
-/** The request latencies at one node during the `ms` milliseconds that start at `from`. */
-export interface Slice {
-  readonly from: number;
-  readonly ms: number;
-  readonly writes: Waits;
-  /** Only linearizable reads are counted. */
-  readonly reads: Waits;
-}
-/**
- * Covers the requests that ended in the slice, including failures, and those still in flight at its end, with their wait so far.
- * So a 15 s wait is visible while it lasts. Latencies are null if there were no requests.
- */
-export interface Waits {
-  /** Requests that succeeded. */
-  readonly done: number;
-  /** Requests that the client gave up on, or that were refused or had an unknown outcome through no fault of the client. */
-  readonly failed: number;
-  readonly waiting: number;
-  /** Both percentiles are accurate to about 10%, and never exceed `max_ms`. */
-  readonly p50_ms: number | null;
-  readonly p99_ms: number | null;
-  readonly max_ms: number | null;
-}
-
-/** An event as one node saw it. `EventKind` lists the fields of each kind. The other fields are absent. */
-export interface PastEvent {
-  readonly at: number;
-  readonly kind: EventKind;
-  readonly epoch?: Epoch;
-  readonly leader?: NodeId;
-  readonly peer?: NodeId;
-  readonly why?: Why;
-  readonly ms?: number;
-  readonly until?: number;
-  readonly voters?: readonly NodeId[];
-  readonly first_id?: number;
-  readonly format?: number;
-  readonly seconds?: number;
-  readonly release?: string;
-  readonly bytes?: number;
-  /** Identifies a requested change of the cluster, in the change's event and in the call's. */
-  readonly revision?: number;
-  readonly automatic?: boolean;
-  readonly call?: string;
-  readonly outcome?: 'done' | 'begun' | 'unknown';
-  readonly sickness?: Sickness;
-  readonly ahead_ms?: number;
-  readonly others_ms?: number;
-  readonly failures?: number;
-}
+/** An event has only the fields that are named here. */
 export const eventKinds = [
   'started', // release
   'stopping', // it was asked to stop
@@ -169,56 +59,6 @@ export const whys = [
   'superseded', // it learned of a newer leader
 ] as const;
 export type Why = (typeof whys)[number];
-
-// -------------------------------------------------------------------------------------------------- conclusions
-
-/** What judge.ts derives from `nodes`. */
-export interface Judgement {
-  /** Later times are not judged yet, because it takes a while to notice a silent leader. */
-  readonly known_until: number;
-  /** Sorted and non-overlapping. Periods that the reachable nodes know nothing about are left out. */
-  readonly leaders: readonly LeaderTerm[];
-  /** Sorted by `from`. */
-  readonly incidents: readonly Incident[];
-  /** The same incidents in groups, without the administrative changes. Sorted by `from`; `byHarm` in outages.ts ranks them. */
-  readonly outages: readonly Outage[];
-}
-
-/** One disruption with everything that followed from it. It is reported whole, even if the requested period covers only a part. */
-export interface Outage {
-  readonly from: number;
-  readonly to: number;
-  readonly goes_on: boolean;
-  /** `major`: a call failed, or a wait or the time without a leader reached a second. */
-  readonly severity: 'major' | 'minor';
-  /** The root cause, which is never of the kind `no_leader`. */
-  readonly cause: Cause;
-  readonly harm: Harm;
-  /** The nodes whose history does not cover it. Its cause is then provisional, and its harm may have been greater. */
-  readonly missing: readonly NodeId[];
-  /** Sorted by `from`. The steps of the recovery, such as a leadership transfer, may come after `to`. */
-  readonly details: readonly Incident[];
-}
-/** Calls are writes and linearizable reads. A call that reached no running node cannot be counted. */
-export interface Harm {
-  /** Between the outage's `from` and `to`. */
-  readonly leaderless_ms: number;
-  /** 0 if no call waited longer than usual. */
-  readonly longest_wait_ms: number;
-  /** The number of calls that took more than 100 ms. Null if a node's history has no `delays`. */
-  readonly waited: number | null;
-  readonly failed: number;
-  /** Only if no wait is attributed to this outage: the longest wait of the outages that overlap it, if they have any. */
-  readonly overlapping_wait_ms?: number;
-}
-
-/** A leader term, which lasts while a majority hears from the leader. If `leader` is null, it is a period without a leader. */
-export interface LeaderTerm {
-  readonly from: number;
-  readonly to: number;
-  readonly leader: NodeId | null;
-  readonly epoch: Epoch | null;
-}
 
 export interface Lasting {
   readonly from: number;
@@ -279,7 +119,7 @@ export type IncidentDetails =
   /** Messages before this id were removed from the disks. */
   | { readonly kind: 'trimmed'; readonly first_id: number };
 
-/** The cause of an incident, as a kind with parameters. words.ts turns it into a sentence. */
+/** The cause of an incident, as a kind with parameters. diagnosis/incidents/words.ts turns it into a sentence. */
 export type Cause =
   | { readonly kind: 'unknown' }
   /** The node's process ended without a stop request: it was killed, crashed or lost power. */
@@ -310,7 +150,7 @@ export type Cause =
   | {
       readonly kind: 'no_majority';
       readonly away: readonly NodeId[];
-      readonly state?: Absence['kind'];
+      readonly state?: (typeof absenceKinds)[number];
       readonly all?: true;
     }
   /**

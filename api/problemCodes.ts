@@ -1,4 +1,4 @@
-/** A problem as /health reports it. problems.ts detects them. */
+/** The problems that /health reports. diagnosis/cluster/problems.ts detects them. */
 
 export const problemCodes = [
   'TWO_PROCESSES',
@@ -36,13 +36,3 @@ export const problemCodes = [
   'CERTIFICATE_NOT_RELOADED',
   'TOKENS_NOT_RELOADED',
 ] as const;
-export interface HealthProblem {
-  readonly code: (typeof problemCodes)[number];
-  /** Node ids in ascending order. Absent if the problem affects only the reporting node. */
-  readonly nodes?: readonly number[];
-  /** The id of the stream that causes the problem. /health needs no token, so this is not its name. */
-  readonly stream_id?: number;
-  /** The free space to add on each full disk. */
-  readonly needed_bytes?: number;
-  readonly hint: string;
-}
