@@ -16,6 +16,7 @@ import type { StreamTable } from '../database/table/table.ts';
 import type { Index, Lamport, NodeId } from '../protocol/epoch.ts';
 import type { Batch } from '../protocol/formats/batch.ts';
 import type { OrderAnswer } from '../protocol/formats/frames.ts';
+import type { Histogram } from '../protocol/histogram.ts';
 import type { Order } from '../protocol/membership/changes.ts';
 import type { Ids } from '../protocol/membership/configurations.ts';
 import type { ChartView, SeenView, TrafficView, Wanted } from './observation.ts';
@@ -221,17 +222,11 @@ export interface MetricsReading {
   /** The same three figures for the messages of named streams. */
   readonly streamMessages: TrafficView;
   readonly latencyMeasurements: readonly { readonly source: NodeId; readonly target: NodeId; readonly ms: number }[];
-  /** Cumulative histograms in seconds: upper bounds and counts at or below each; the last bound is Infinity. */
   readonly histograms: Readonly<Record<'commit_latency' | 'fsync' | 'election', Histogram>>;
   /** The writes to named streams that this node took from clients, by what the leader decided. */
   readonly streamWrites: Readonly<Record<'written' | 'unchanged' | 'refused', number>>;
   /** Monotonic counters by name without prefix or `_total`, for Prometheus. */
   readonly counters: Readonly<Record<string, number>>;
-}
-export interface Histogram {
-  readonly boundsSeconds: readonly number[];
-  readonly counts: readonly number[];
-  readonly sumSeconds: number;
 }
 
 /** Receives this node's new view and the latest views of its peers, at most every 100 ms. It must return quickly. */

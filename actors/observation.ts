@@ -1,5 +1,5 @@
 /**
- * The types of a view, which is what the dashboard shows of a node. Each node builds its own view, at most ten times per second
+ * The members of a view, which is what the dashboard shows of a node. Each node builds its own view, at most ten times per second
  * and only while it is being watched. Peers request it with WATCH and receive it as VIEW, so that any node's dashboard can show
  * the whole cluster.
  *
@@ -8,11 +8,28 @@
  *   the previous view, with a count of what was left out. The event history is sent in full every few seconds, and each view in
  *   between has all events since then.
  * - Every list is bounded, and a view takes at most `maxViewBytes` as JSON.
+ * - A malformed view would break the dashboard, so each type comes from the guard that checks a peer's view.
  */
+
 import type { Fitness } from '../protocol/election/fitness.ts';
-import type { Epoch, Lamport, NodeId } from '../protocol/epoch.ts';
-import type { FrameKind } from '../protocol/formats/frames.ts';
-import type { ArchiveProgress, BlockedTrim, PeerStatus, Role } from './status.ts';
+import {
+  anyOf,
+  bool,
+  dictionary,
+  type Guard,
+  type Guarded,
+  list,
+  maybe,
+  number,
+  oneOf,
+  orNull,
+  pair,
+  record,
+  text,
+  whole,
+} from '../protocol/formats/guards.ts';
+import type { ArchiveProgress } from './status.ts';
+import { roles } from './status.ts';
 
 export { maxOneOf, maxViewBytes, type Wanted } from '../protocol/formats/watching.ts';
 
@@ -26,86 +43,73 @@ export const maxNodeEvents = 100;
 /** The most links in a view. Voters are listed first. */
 export const maxLinks = 16;
 
-export interface NodeView {
-  readonly node: NodeId;
-  /** The node's boot number, and the view's sequence number within that boot. */
-  readonly boot: number;
-  readonly seq: number;
-  /** That node's time in milliseconds since 1970, for display only. If its clock is wrong, this is the agreed time (R101). */
-  readonly wallMs: number;
-  readonly status: StatusView;
-  readonly links: readonly LinkView[];
-  readonly metrics: MetricsView;
-  /** The event history: up to 100 elections, leader changes and faults, newest last. It has all events or only the new ones. */
-  readonly story: readonly EventView[];
-  readonly messages: {
-    /** The number of messages committed since the previous view, including those not shown. */
-    readonly count: number;
-    readonly shown: readonly MessageView[];
-  };
-  /** The trace and the actors are included only on request. */
-  readonly trace?: { readonly oneOf: number; readonly dropped: number; readonly events: readonly TraceEvent[] };
-  readonly actors?: readonly ActorView[];
-}
+/** These limits are far above what a real node has. */
+const maxActors = 100;
+const maxStates = 50;
+const maxActorMetrics = 50;
+const maxLast = 8;
 
-/** A view and the time since it arrived. The age of this node's own view is 0. */
-export interface SeenView {
-  readonly ageMs: number;
-  readonly view: NodeView;
-}
+/** These three are checked only as far as the dashboard needs, so that a newer release can add causes. */
+const fitness = record({ state: text, cause: text }) as Guard<Fitness>;
+const archiveError = record({ kind: text, message: text }) as Guard<NonNullable<ArchiveProgress['error']>>;
+const loss = text as Guard<Loss>;
 
-export interface StatusView {
-  readonly role: Role;
-  readonly leader: NodeId | null;
-  readonly epoch: Epoch;
-  readonly lamport: Lamport;
-  readonly lastIndex: number;
-  readonly durableIndex: number;
-  readonly commitIndex: number;
-  readonly lastId: number;
-  readonly uptimeSeconds: number;
-  readonly diskFull: boolean;
-  readonly diskUsed: number | null;
+const statusView = record({
+  role: oneOf(...roles),
+  leader: orNull(whole),
+  epoch: whole,
+  lamport: whole,
+  lastIndex: whole,
+  durableIndex: whole,
+  commitIndex: whole,
+  lastId: whole,
+  uptimeSeconds: number,
+  diskFull: bool,
+  diskUsed: orNull(number),
   /** The problem that keeps the node from voting, or null. */
-  readonly trouble: string | null;
+  trouble: orNull(text),
   /** The log's id, or null while it has no committed entry. */
-  readonly log: string | null;
+  log: orNull(text),
   /** Only a node with `ARCHIVE_URL` has this. */
-  readonly archive?: ArchiveProgress;
+  archive: maybe(record({ lagSeconds: orNull(number), error: orNull(archiveError) })),
   /** Only a leader that has given up a trim has this. */
-  readonly blockedTrim?: BlockedTrim;
+  blockedTrim: maybe(record({ cause: oneOf('noRoom', 'smallLog'), streamId: whole, neededBytes: maybe(whole) })),
   /** Only a node that is sick or recovering has this. */
-  readonly fitness?: Fitness;
+  fitness: maybe(fitness),
   /** Present only while the voters' clocks disagree, and nothing tells which is right. */
-  readonly clocksApartMs?: number;
-}
-export interface LinkView {
-  readonly peer: NodeId;
-  readonly link: PeerStatus['link'];
-  readonly up: boolean;
-  readonly rttMs: number | null;
+  clocksApartMs: maybe(number),
+});
+export type StatusView = Guarded<typeof statusView>;
+
+const linkView = record({
+  peer: whole,
+  link: oneOf('down', 'dialling', 'greeting', 'up', 'waiting'),
+  up: bool,
+  rttMs: orNull(number),
   /** How many entries the peer is behind this node. Only a leader knows this. */
-  readonly lag: number | null;
+  lag: orNull(whole),
   /** How long the peer has been behind. */
-  readonly lagMs: number | null;
+  lagMs: orNull(number),
   /** Present only if the peer is sick or recovering. */
-  readonly fitness?: Fitness;
+  fitness: maybe(fitness),
   /** Why the connection last failed, or null. */
-  readonly error: string | null;
-}
-export interface MetricsView extends TrafficView {
-  readonly violations: number;
-  readonly elections: number;
-  readonly averageMs: number;
-  readonly p95Ms: number;
+  error: orNull(text),
+});
+export type LinkView = Guarded<typeof linkView>;
+
+const traffic = { sent: whole, received: whole, perSecond: number };
+const metricsView = record({
+  ...traffic,
+  violations: whole,
+  elections: whole,
+  averageMs: number,
+  p95Ms: number,
   /** The messages of named streams. The view's own counts are of plain messages. */
-  readonly streams: TrafficView;
-}
-export interface TrafficView {
-  readonly sent: number;
-  readonly received: number;
-  readonly perSecond: number;
-}
+  streams: record(traffic),
+});
+export type MetricsView = Guarded<typeof metricsView>;
+export type TrafficView = MetricsView['streams'];
+
 /** The values of `EventView.event`. For a value that it does not know, the dashboard shows the English text in `words`. */
 const nodeEventNames = [
   'started',
@@ -139,54 +143,61 @@ const nodeEventNames = [
 export type NodeEventName = (typeof nodeEventNames)[number];
 /** Why a node lost its leader, as far as it knows. */
 export type Loss = 'closed' | 'silent' | 'handed over' | 'stepped down' | 'renewed';
+
 /** The new leader's summary of its election. */
-export interface ElectionView {
-  readonly promisedBy: readonly NodeId[];
+const electionView = record({
+  promisedBy: list(whole, maxLinks + 1),
   /** The previous leader, why it was lost, and how long there was none. Null if this node knew no earlier leader. */
-  readonly lost: NodeId | null;
-  readonly why: Loss | null;
-  readonly leaderlessMs: number | null;
-}
-export interface EventView {
-  readonly wallMs: number;
-  readonly lamport: Lamport;
-  readonly event: string;
-  readonly words: string;
-  readonly epoch: Epoch;
-  readonly leader: NodeId | null;
+  lost: orNull(whole),
+  why: orNull(loss),
+  leaderlessMs: orNull(number),
+});
+export type ElectionView = Guarded<typeof electionView>;
+
+const eventView = record({
+  wallMs: number,
+  lamport: whole,
+  event: text,
+  words: text,
+  epoch: whole,
+  leader: orNull(whole),
   /** Set on `leads` events. */
-  readonly election?: ElectionView;
-}
-export interface MessageView {
-  readonly id: number;
-  readonly lamport: Lamport;
-  readonly origin: NodeId;
-  readonly seen: number;
-  readonly physicalSeconds: number;
+  election: maybe(electionView),
+});
+export type EventView = Guarded<typeof eventView>;
+
+const messageView = record({
+  id: whole,
+  lamport: whole,
+  origin: whole,
+  seen: whole,
+  physicalSeconds: number,
   /** The start of the message, up to `maxShownBytes`. It must be rendered as text, never as markup. */
-  readonly content: string;
-  readonly bytes: number;
-  readonly violation: boolean;
-}
+  content: text,
+  bytes: whole,
+  violation: bool,
+});
+export type MessageView = Guarded<typeof messageView>;
 
 /** One event of the space-time diagram (Lamport 1978), recorded where it happens. */
-export interface TraceEvent {
+const traceEvent = record({
   /** A sequence number within the node's boot. Events that are left out use up a number too, so gaps are visible. */
-  readonly seq: number;
-  readonly lamport: Lamport;
-  readonly wallMs: number;
-  readonly kind: 'send' | 'receive' | 'local';
+  seq: whole,
+  lamport: whole,
+  wallMs: number,
+  kind: oneOf('send', 'receive', 'local'),
   /** The kind of frame or, for a local event, its name in the event history or `commits`. */
-  readonly what: FrameKind | string;
-  readonly group: 'election' | 'replication' | 'client' | 'fault';
+  what: text,
+  group: oneOf('election', 'replication', 'client', 'fault'),
   /** Identifies a frame, and is the same at both ends: `<from>><to>:<Lamport time when sent>`. */
-  readonly frame?: string;
-  readonly peer?: NodeId;
+  frame: maybe(text),
+  peer: maybe(whole),
   /** The ids of the first and last message that the event concerns. */
-  readonly ids?: readonly [number, number];
-  readonly epoch?: Epoch;
-  readonly violation?: boolean;
-}
+  ids: maybe(pair(whole, whole)),
+  epoch: maybe(whole),
+  violation: maybe(bool),
+});
+export type TraceEvent = Guarded<typeof traceEvent>;
 
 /** Whether an event is about an election or a fault. Other traffic must not displace it. */
 export const isRare = ({ group, violation }: TraceEvent): boolean =>
@@ -196,28 +207,57 @@ export const isRare = ({ group, violation }: TraceEvent): boolean =>
 export const inOrder = (events: readonly TraceEvent[]): TraceEvent[] =>
   events.toSorted((a, b) => a.seq - b.seq).filter(({ seq }, at, sorted) => seq !== sorted[at - 1]?.seq);
 
-export interface ActorView {
-  /** The actor's system id, such as `election` or `link:2`. */
-  readonly id: string;
-  readonly parent: string | null;
-  /** The ids of a statechart's active states, as in `ChartView`. Absent for a service actor. */
-  readonly states?: readonly string[];
-  /** The actor's metrics: a few key values from its state, by name. */
-  readonly figures: Readonly<Record<string, number | string | boolean | null>>;
-  readonly events: number;
-  readonly perSecond: number;
-  /** Up to 8 of the most recent kinds of events, each listed once, newest last. */
-  readonly last: readonly (Repeated & { readonly event: string; readonly from: string | null })[];
-  /** A statechart's most recent transitions between leaf states, newest last. */
-  readonly changes?: readonly (Repeated & { readonly event: string; readonly from: string; readonly to: string })[];
-}
-interface Repeated {
+const repeatedEvent = {
+  event: text,
   /** When it last happened. */
-  readonly wallMs: number;
+  wallMs: number,
   /** How often it has happened since counting began. */
-  readonly times: number;
+  times: whole,
   /** The value of `events` when it last happened, which orders the entries of both lists. */
-  readonly number: number;
+  number: whole,
+};
+
+const actorView = record({
+  /** The actor's system id, such as `election` or `link:2`. */
+  id: text,
+  parent: orNull(text),
+  /** The ids of a statechart's active states, as in `ChartView`. Absent for a service actor. */
+  states: maybe(list(text, maxStates)),
+  /** The actor's metrics: a few key values from its state, by name. */
+  figures: dictionary(orNull(anyOf(number, text, bool)), maxActorMetrics),
+  events: whole,
+  perSecond: number,
+  /** The most recent kinds of events, each listed once, newest last. */
+  last: list(record({ ...repeatedEvent, from: orNull(text) }), maxLast),
+  /** A statechart's most recent transitions between leaf states, newest last. */
+  changes: maybe(list(record({ ...repeatedEvent, from: text, to: text }), maxLast)),
+});
+export type ActorView = Guarded<typeof actorView>;
+
+export const isNodeView = record({
+  node: whole,
+  /** The node's boot number, and the view's sequence number within that boot. */
+  boot: whole,
+  seq: whole,
+  /** That node's time in milliseconds since 1970, for display only. If its clock is wrong, this is the agreed time (R101). */
+  wallMs: number,
+  status: statusView,
+  links: list(linkView, maxLinks),
+  metrics: metricsView,
+  /** The event history: elections, leader changes and faults, newest last. It has all events or only the new ones. */
+  story: list(eventView, maxNodeEvents),
+  /** `count` is the number of messages committed since the previous view, including those not shown. */
+  messages: record({ count: whole, shown: list(messageView, maxShownMessages) }),
+  /** The trace and the actors are included only on request. */
+  trace: maybe(record({ oneOf: whole, dropped: whole, events: list(traceEvent, maxTraceEvents) })),
+  actors: maybe(list(actorView, maxActors)),
+});
+export type NodeView = Guarded<typeof isNodeView>;
+
+/** A view and the time since it arrived. The age of this node's own view is 0. */
+export interface SeenView {
+  readonly ageMs: number;
+  readonly view: NodeView;
 }
 
 /** A statechart as data, from which the dashboard draws it. */

@@ -71,12 +71,15 @@ const stall = shape.object(
     cause: shape.oneOf('What it waits for.', ['paused', 'leased', 'unclaimed', 'backing_off']),
   },
 );
+export type GroupStall = TypeOf<typeof stall>;
 
 const history = shape.object('The last ten minutes, as far as this node has seen them.', {
   per_second: shape.number('The messages passed per second, over the last ten seconds.'),
   step_ms: shape.integer('The time between two lags.'),
+  /** A lag is null if the node did not run then. */
   lags: shape.list('The last one is the present lag.', shape.nullable(shape.integer(''))),
 });
+export type GroupHistory = TypeOf<typeof history>;
 
 const progress = {
   ...shownSettings,

@@ -20,9 +20,21 @@
  *
  * The handshake authenticates but does not encrypt: an attacker who can rewrite packets can hijack a plain connection after it.
  */
+
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { isNodeId, type NodeId } from '../protocol/epoch.ts';
-import { ByteReader, ByteWriter } from '../protocol/formats/bytes.ts';
+import { ByteWriter } from '../protocol/formats/bytes.ts';
+import {
+  checked,
+  decode,
+  encode,
+  type Layout,
+  raw,
+  struct,
+  u8,
+  u16,
+  type ValueOf,
+} from '../protocol/formats/layouts.ts';
 
 /** The version of the protocol that follows the handshake. */
 export const peerVersion = 6;
@@ -57,22 +69,6 @@ export function processIn(nonce: Buffer): ProcessName | null {
   return isNamed ? { pid: nonce.readUInt32BE(4), life: nonce.toString('hex', 8, namedBytes) } : null;
 }
 
-export interface Challenge {
-  readonly version: number;
-  readonly listener: NodeId;
-  readonly nonce: Buffer;
-}
-export interface Answer {
-  readonly version: number;
-  readonly dialler: NodeId;
-  readonly listener: NodeId;
-  readonly nonce: Buffer;
-  readonly proof: Buffer;
-}
-export interface Welcome {
-  readonly proof: Buffer;
-}
-
 /** The handshake values that both sides must agree on. */
 export interface HandshakeTranscript {
   readonly version: number;
@@ -85,42 +81,22 @@ export interface HandshakeTranscript {
 }
 export type Role = 'dialler' | 'listener';
 
-const kinds = { challenge: 1, answer: 2, welcome: 3 } as const;
-
-export const encodeChallenge = ({ version, listener, nonce }: Challenge): Buffer =>
-  new ByteWriter().u8(kinds.challenge).u8(version).u16(listener).raw(nonce).finish();
-
-export const encodeAnswer = ({ version, dialler, listener, nonce, proof }: Answer): Buffer =>
-  new ByteWriter().u8(kinds.answer).u8(version).u16(dialler).u16(listener).raw(nonce).raw(proof).finish();
-
-export const encodeWelcome = ({ proof }: Welcome): Buffer => new ByteWriter().u8(kinds.welcome).raw(proof).finish();
-
-export function decodeChallenge(bytes: Buffer): Challenge | 'malformed' {
-  const reader = readerOf(bytes, kinds.challenge);
-  const challenge = { version: reader.u8(), listener: reader.u16(), nonce: reader.raw(nonceBytes) };
-  return reader.done && isNodeId(challenge.listener) ? challenge : 'malformed';
-}
-
-export function decodeAnswer(bytes: Buffer): Answer | 'malformed' {
-  const reader = readerOf(bytes, kinds.answer);
-  const [version, dialler, listener] = [reader.u8(), reader.u16(), reader.u16()];
-  const [nonce, proof] = [reader.raw(nonceBytes), reader.raw(proofBytes)];
-  return reader.done && isNodeId(dialler) && isNodeId(listener)
-    ? { version, dialler, listener, nonce, proof }
-    : 'malformed';
-}
-
-export function decodeWelcome(bytes: Buffer): Welcome | 'malformed' {
-  const reader = readerOf(bytes, kinds.welcome);
-  const proof = reader.raw(proofBytes);
-  return reader.done ? { proof } : 'malformed';
-}
-
-function readerOf(bytes: Buffer, kind: number): ByteReader {
-  const reader = new ByteReader(bytes);
-  if (reader.u8() !== kind) reader.fail();
-  return reader;
-}
+/** A message begins with a byte for its kind. */
+const message = <T>(kind: number, { write, read }: Layout<T>): Layout<T> => ({
+  write: (out, value) => write(out.u8(kind), value),
+  read(from) {
+    if (from.u8() !== kind) from.fail();
+    return read(from);
+  },
+});
+const id = checked(u16, isNodeId);
+export const challengeLayout = message(1, struct({ version: u8, listener: id, nonce: raw(nonceBytes) }));
+export const answerLayout = message(
+  2,
+  struct({ version: u8, dialler: id, listener: id, nonce: raw(nonceBytes), proof: raw(proofBytes) }),
+);
+export const welcomeLayout = message(3, struct({ proof: raw(proofBytes) }));
+export type Answer = ValueOf<typeof answerLayout>;
 
 export function proofOf(secret: string, role: Role, transcript: HandshakeTranscript): Buffer {
   const covered = new ByteWriter()
@@ -171,7 +147,7 @@ export function answerChallenge(
   listener: NodeId,
   bytes: Buffer,
 ): Verdict<{ readonly answer: Buffer; readonly transcript: HandshakeTranscript }> {
-  const challenge = decodeChallenge(bytes);
+  const challenge = decode(challengeLayout, bytes);
   if (challenge === 'malformed') return refuse('malformed challenge: is this address a peer port?');
   const { version } = challenge;
   if (version !== peerVersion) return otherVersion(version);
@@ -185,7 +161,7 @@ export function answerChallenge(
   const transcript = { version, dialler: self.id, listener, ...nonces, ...channelOf(self) };
   const proof = proofOf(self.secret, 'dialler', transcript);
   const answer = { version, dialler: self.id, listener, nonce: self.nonce, proof };
-  return { ok: true, answer: encodeAnswer(answer), transcript };
+  return { ok: true, answer: encode(answerLayout, answer), transcript };
 }
 
 /** Verifies the dialler's answer on the listener's side. */
@@ -194,7 +170,7 @@ export function verifyAnswer(
   isPeer: (id: NodeId) => boolean,
   bytes: Buffer,
 ): Verdict<{ readonly dialler: NodeId; readonly process: ProcessName | null; readonly welcome: Buffer }> {
-  const answer = decodeAnswer(bytes);
+  const answer = decode(answerLayout, bytes);
   if (answer === 'malformed') return refuse('malformed answer');
   const { dialler: claimed } = answer;
   const verdict = verifyDecodedAnswer(self, answer);
@@ -214,12 +190,12 @@ function verifyDecodedAnswer(
   if (secret === undefined) return refuse(wrongSecret);
   if (dialler === self.id) return refuse(`two nodes have the id ${self.id}`);
   // Any node that knows the secret may join. It has to dial, because no member knows of it yet.
-  return { ok: true, dialler, welcome: encodeWelcome({ proof: proofOf(secret, 'listener', transcript) }) };
+  return { ok: true, dialler, welcome: encode(welcomeLayout, { proof: proofOf(secret, 'listener', transcript) }) };
 }
 
 /** Verifies the listener's welcome on the dialler's side. */
 export function verifyWelcome(self: Self, transcript: HandshakeTranscript, bytes: Buffer): Verdict<object> {
-  const welcome = decodeWelcome(bytes);
+  const welcome = decode(welcomeLayout, bytes);
   if (welcome === 'malformed') return refuse('malformed welcome');
   if (!isProof(self.secret, 'listener', transcript, welcome.proof)) return refuse(wrongSecret);
   return { ok: true };

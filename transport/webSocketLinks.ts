@@ -7,14 +7,16 @@
  * - A connection is reported only after both sides have proved that they know the cluster's secret.
  * - Socket errors never reach the process as uncaught exceptions. An exception in a handler does, because it is a bug.
  */
+
 import { randomBytes } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { RawData, WebSocket } from 'ws';
 import type { Caller, Connection, ConnectionHandlers, Links } from '../actors/ports.ts';
 import type { NodeId } from '../protocol/epoch.ts';
+import { encode } from '../protocol/formats/layouts.ts';
 import {
-  encodeChallenge,
+  challengeLayout,
   nonceBytes,
   nonceSpeakingTls,
   type ProcessName,
@@ -192,7 +194,7 @@ export class WebSocketLinks implements Links {
       ...(socket instanceof TLSSocket && { channel: channelOf(socket) }),
     };
     webSocket.on('error', ignore);
-    webSocket.send(encodeChallenge({ version: peerVersion, listener: self.id, nonce: self.nonce }));
+    webSocket.send(encode(challengeLayout, { version: peerVersion, listener: self.id, nonce: self.nonce }));
     webSocket.once('message', (answer: RawData) => {
       const verdict = verifyAnswer(self, (id) => this.#isPeer(id), answer as Buffer);
       if (!verdict.ok) {

@@ -1,7 +1,8 @@
 /** The cluster's health in one statement: a verdict and its reasons, as far as the serving node can know them. Pure. */
 
 import type { ClusterStatus } from '../actors/status.ts';
-import type { Application, GroupStall } from '../api/live/protocol.ts';
+import type { GroupStall } from '../api/groupStatus.ts';
+import type { Application } from '../api/live/protocol.ts';
 import type { NodeId } from '../protocol/epoch.ts';
 import { isHeard, leaderByOthers, leaderOf, type Member, type Opinion, reaches, roundOf, votes } from './cluster.ts';
 import type { Formats } from './format.ts';

@@ -11,8 +11,9 @@ import { bytesOf } from '../../database/schema/steps.ts';
 import type { LoggedWrite } from '../../database/table/committed.ts';
 import type { Epoch, Index, Lamport, NodeId } from '../../protocol/epoch.ts';
 import type { Batch } from '../../protocol/formats/batch.ts';
+import { DurationBuckets } from '../../protocol/histogram.ts';
 import type { Configuration } from '../../protocol/membership/configuration.ts';
-import type { Histogram, MetricsReading } from '../facade.ts';
+import type { MetricsReading } from '../facade.ts';
 import type { Clock, LogLines } from '../ports.ts';
 import type { CommitAdvanced, MetricsEvent, Violation } from '../runtime/events.ts';
 import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.ts';
@@ -33,38 +34,7 @@ export interface MetricsInput {
   readonly configuration: Configuration;
 }
 
-const boundsSeconds = [
-  0.0005,
-  0.001,
-  0.002,
-  0.005,
-  0.01,
-  0.025,
-  0.05,
-  0.1,
-  0.25,
-  0.5,
-  1,
-  2.5,
-  Number.POSITIVE_INFINITY,
-];
-
-class LatencyHistogram {
-  #counts = new Float64Array(boundsSeconds.length);
-  #sumSeconds = 0;
-
-  add(ms: number, times = 1): void {
-    const seconds = ms / 1000;
-    this.#sumSeconds += seconds * times;
-    const bucket = boundsSeconds.findIndex((bound) => seconds <= bound);
-    this.#counts[bucket] = (this.#counts[bucket] ?? 0) + times;
-  }
-  read(): Histogram {
-    let total = 0;
-    const counts = [...this.#counts].map((count) => (total += count));
-    return { boundsSeconds, counts, sumSeconds: this.#sumSeconds };
-  }
-}
+const boundsSeconds = [0.0005, 0.001, 0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5];
 
 interface Sample {
   readonly at: number;
@@ -94,9 +64,9 @@ export class Metrics {
   #nextSample = 0;
   /** The entries up to this index are catch-up, so they do not count as throughput. */
   #backlogEnd: Index = 0;
-  #commitLatency = new LatencyHistogram();
-  #fsync = new LatencyHistogram();
-  #election = new LatencyHistogram();
+  #commitLatency = new DurationBuckets(boundsSeconds);
+  #fsync = new DurationBuckets(boundsSeconds);
+  #election = new DurationBuckets(boundsSeconds);
   #leaderlessSince: number | null = null;
   #counters: Record<string, number> = {};
   #streamWrites = { ...noStreamWrites };
@@ -303,9 +273,9 @@ export class Metrics {
     this.#elections = 0;
     this.#samples.length = 0;
     this.#nextSample = 0;
-    this.#commitLatency = new LatencyHistogram();
-    this.#fsync = new LatencyHistogram();
-    this.#election = new LatencyHistogram();
+    this.#commitLatency = new DurationBuckets(boundsSeconds);
+    this.#fsync = new DurationBuckets(boundsSeconds);
+    this.#election = new DurationBuckets(boundsSeconds);
     this.#counters = {};
     this.#streamWrites = { ...noStreamWrites };
   }

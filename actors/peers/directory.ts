@@ -11,7 +11,7 @@
  */
 
 import type { NodeId } from '../../protocol/epoch.ts';
-import type { Voters } from '../../protocol/formats/frames.ts';
+import type { FrameOf } from '../../protocol/formats/frames.ts';
 import type { Configuration, Incarnation, Roster } from '../../protocol/membership/configuration.ts';
 import type { DirectoryEvent } from '../runtime/events.ts';
 import { send } from '../runtime/post.ts';
@@ -86,18 +86,18 @@ export class Directory {
    * From a peer with an older configuration, we take only the addresses that we lack. We cannot ignore it altogether, because our
    * configuration may never be committed, and the peer would then have no reason to tell us again.
    */
-  #received({ revision, voters }: Voters): void {
+  #received({ revision, voters }: FrameOf<'voters'>): void {
     const own = this.#configuration;
     if (revision >= own.revision) this.#find(voters);
     else this.#note(voters.filter(({ id }) => own.ids.includes(id) && !this.#addresses.has(id)));
   }
 
-  #find(voters: Voters['voters']): void {
+  #find(voters: FrameOf<'voters'>['voters']): void {
     this.#note(voters);
     tell(this.#scope, 'node', { type: 'peers.found', peers: voters.map(({ id }) => id) });
   }
 
-  #note(places: Voters['voters']): void {
+  #note(places: FrameOf<'voters'>['voters']): void {
     for (const { id, address } of places) {
       if (address === '' || this.#connected.has(id)) continue;
       const others = (this.#addresses.get(id) ?? []).filter((other) => other !== address);
@@ -112,7 +112,7 @@ export class Directory {
       const address = id === this.#self ? '' : addressAt(this.#addresses, id, 0);
       return address === '' ? [] : [{ id, address }];
     });
-    const frame: Voters = { kind: 'voters', revision, voters };
+    const frame: FrameOf<'voters'> = { kind: 'voters', revision, voters };
     const text = JSON.stringify(frame);
     const isNews = text !== this.#lastAnnounced;
     this.#lastAnnounced = text;

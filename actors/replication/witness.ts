@@ -14,7 +14,7 @@
  */
 
 import type { Index, NodeId } from '../../protocol/epoch.ts';
-import type { Hello, Holding, Sighted } from '../../protocol/formats/frames.ts';
+import type { FrameOf, Hello } from '../../protocol/formats/frames.ts';
 import type { Identity, Sighting } from '../../protocol/formats/identityRecord.ts';
 import { formatOfSightings } from '../../protocol/formats/logFormats.ts';
 import { tell } from '../runtime/system.ts';
@@ -49,7 +49,7 @@ export class Witness {
     this.#witnesses.delete(peer);
   }
 
-  check(peer: NodeId, sighted: Sighted): void {
+  check(peer: NodeId, sighted: FrameOf<'sighted'>): void {
     const { scope, peers } = this.#core;
     if (this.#isOlderThan(sighted)) {
       tell(scope, 'formation', { type: 'voice.lost', peers: [...peers] });
@@ -60,7 +60,7 @@ export class Witness {
     this.#core.send(peer, { kind: 'holding', index: this.#heldIndex });
   }
 
-  note(peer: NodeId, { index }: Holding): void {
+  note(peer: NodeId, { index }: FrameOf<'holding'>): void {
     const { hellos, configuration, scope } = this.#core;
     const hello = hellos.get(peer);
     if (!hello || !this.#core.votes(peer)) return;
@@ -79,7 +79,7 @@ export class Witness {
   }
 
   /** A node that has started as damaged knows already that it may lack entries. */
-  #isOlderThan({ boot, index }: Sighted): boolean {
+  #isOlderThan({ boot, index }: FrameOf<'sighted'>): boolean {
     const { damaged, boot: ownBoot, earlierBoots = [] } = this.#identity;
     if (damaged || boot === ownBoot) return false;
     const isForeignBoot = boot > (earlierBoots[0] ?? ownBoot) && !earlierBoots.includes(boot);

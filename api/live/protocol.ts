@@ -14,9 +14,11 @@
  *
  * The client sends `want` whenever what it shows changes. A hidden page subscribes to nothing.
  */
+
 import type { ChartView, EventView, NodeView, Wanted } from '../../actors/observation.ts';
 import type { ClusterStatus } from '../../actors/status.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
+import type { GroupStall } from '../groupStatus.ts';
 import type { PackedMessage } from './packedMessages.ts';
 import type { PackedEvents } from './packedTrace.ts';
 
@@ -104,18 +106,6 @@ export interface Application {
   /** The groups with streams that have failed twice or more, and are still being retried. */
   readonly failing: readonly { readonly group: string; readonly streams: number }[];
   readonly stalls: readonly (GroupStall & { readonly group: string })[];
-}
-/** These two are also fields of `GET /v1/groups`, which /docs describes. */
-export interface GroupStall {
-  readonly seconds: number;
-  readonly oldest_seconds: number;
-  readonly cause: 'paused' | 'leased' | 'unclaimed' | 'backing_off';
-}
-export interface GroupHistory {
-  readonly per_second: number;
-  /** The lags are `step_ms` apart, and the last one is the present. One is null if the node did not run then. */
-  readonly step_ms: number;
-  readonly lags: readonly (number | null)[];
 }
 
 /** A view, encoded for the dashboard. */

@@ -9,13 +9,14 @@
  *
  * A head begins like a tag. So one job's message can be read without the rest of its operation, from the content before it.
  */
+
 import type { Lamport } from '../../protocol/epoch.ts';
 import { ByteReader, ByteWriter } from '../../protocol/formats/bytes.ts';
+import { kinds, type ValueOf, varint } from '../../protocol/formats/layouts.ts';
 import type { StreamChunk } from './chunks.ts';
 import { type FinishLimits, readFinishLimits, writeFinishLimits } from './finish.ts';
-import type { GroupId } from './groupRows.ts';
 import { maxTextBytes } from './limits.ts';
-import { readText, type StreamId } from './rows.ts';
+import { readText, type StreamId, shortText } from './rows.ts';
 import type { HeadCodecs } from './steps.ts';
 
 /** The name of job i is `prefix`, followed by `keys[i]`. */
@@ -28,13 +29,6 @@ export interface AddSlots extends Names {
   readonly kind: 'addSlots';
   readonly time: number;
 }
-export interface LeaseSlots {
-  readonly kind: 'leaseSlots';
-  readonly time: number;
-  readonly ids: readonly StreamId[];
-  readonly group: GroupId;
-  readonly worker: string;
-}
 export interface EndSlots extends Names {
   readonly kind: 'endSlots';
   readonly time: number;
@@ -42,11 +36,8 @@ export interface EndSlots extends Names {
   readonly state: 'done' | 'cancelled';
   readonly keep: FinishLimits;
 }
-export interface DropSlots {
-  readonly kind: 'dropSlots';
-  readonly time: number;
-  readonly ids: readonly StreamId[];
-}
+export type LeaseSlots = ValueOf<typeof leaseSlots>;
+export type DropSlots = ValueOf<typeof dropSlots>;
 export type BulkOperation = AddSlots | LeaseSlots | EndSlots | DropSlots;
 
 export const isBulkOperation = (head: { readonly kind: string }): head is BulkOperation =>
@@ -107,7 +98,7 @@ function writeIds(out: ByteWriter, ids: readonly StreamId[]): ByteWriter {
   }
   return out;
 }
-function readIds(from: ByteReader): StreamId[] {
+function readIds(from: ByteReader): readonly StreamId[] {
   let id = from.varint();
   const ids = [id];
   const more = from.varint();
@@ -132,7 +123,15 @@ function readKeys(from: ByteReader, prefix: string): string[] {
   return keys;
 }
 
+const ofJobs = { time: varint, ids: { write: writeIds, read: readIds } };
+const { leaseSlots, dropSlots } = kinds({
+  leaseSlots: { code: codes.leaseSlots, hasMessages: true, fields: { ...ofJobs, group: varint, worker: shortText } },
+  dropSlots: { code: codes.dropSlots, hasMessages: true, fields: ofJobs },
+});
+
 export const bulkOperationCodecs: HeadCodecs<BulkOperation> = {
+  leaseSlots: { ...leaseSlots, fits: hasEmptyTags },
+  dropSlots: { ...dropSlots, fits: hasEmptyTags },
   addSlots: {
     code: codes.addSlots,
     hasMessages: true,
@@ -143,19 +142,6 @@ export const bulkOperationCodecs: HeadCodecs<BulkOperation> = {
       return { kind: 'addSlots', time, prefix, keys: readKeys(from, prefix) };
     },
     fits: (head, contents) => hasTags(contents, head),
-  },
-  leaseSlots: {
-    code: codes.leaseSlots,
-    hasMessages: true,
-    write: (out, { time, ids, group, worker }) => writeIds(out.varint(time), ids).varint(group).text(worker),
-    read: (from) => ({
-      kind: 'leaseSlots',
-      time: from.varint(),
-      ids: readIds(from),
-      group: from.varint(),
-      worker: readText(from),
-    }),
-    fits: hasEmptyTags,
   },
   endSlots: {
     code: codes.endSlots,
@@ -173,12 +159,5 @@ export const bulkOperationCodecs: HeadCodecs<BulkOperation> = {
       return { kind: 'endSlots', time, ids, prefix, keys, state, keep: readFinishLimits(from) };
     },
     fits: (head, contents) => head.ids.length === head.keys.length && hasTags(contents, head, head.ids),
-  },
-  dropSlots: {
-    code: codes.dropSlots,
-    hasMessages: true,
-    write: (out, { time, ids }) => writeIds(out.varint(time), ids),
-    read: (from) => ({ kind: 'dropSlots', time: from.varint(), ids: readIds(from) }),
-    fits: hasEmptyTags,
   },
 };

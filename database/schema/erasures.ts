@@ -1,13 +1,11 @@
 /** When messages were deleted or truncated. Their bytes stay in the log until its start has passed those writes (R78). */
+
 import type { Lamport } from '../../protocol/epoch.ts';
-import type { ByteReader, ByteWriter } from '../../protocol/formats/bytes.ts';
+import { struct, type ValueOf, varint } from '../../protocol/formats/layouts.ts';
 
 /** Some erasures that were close in time: the wall time of the first, and the Lamport times of the first and the last. */
-export interface Erasures {
-  readonly time: number;
-  readonly from: Lamport;
-  readonly to: Lamport;
-}
+export const erasuresLayout = struct({ time: varint, from: varint, to: varint });
+export type Erasures = ValueOf<typeof erasuresLayout>;
 
 const spanMs = 3_600_000;
 const maxSpans = 1_000;
@@ -44,11 +42,3 @@ export const erasesOverdue = (
   spans.some(
     ({ time, from, to }) => from < next && now >= time + keepMs && (to >= start || now < time + spanMs + 2 * keepMs),
   );
-
-export const writeErasures = (out: ByteWriter, { time, from, to }: Erasures): void =>
-  void out.varint(time).varint(from).varint(to);
-export const readErasures = (from: ByteReader): Erasures => ({
-  time: from.varint(),
-  from: from.varint(),
-  to: from.varint(),
-});

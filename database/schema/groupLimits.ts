@@ -9,16 +9,18 @@
  *
  * A message counts as one start, unless it has a *cost*. One that costs more than the whole rate needs a window in which nothing counts.
  */
+
 import type { Lamport } from '../../protocol/epoch.ts';
 import { type ByteReader, type ByteWriter, readList, writeList } from '../../protocol/formats/bytes.ts';
-import { readNumber, readOptional, readText, writeNumber, writeOptional } from './rows.ts';
+import { checked, nullable, oneOf, struct, type ValueOf, varint } from '../../protocol/formats/layouts.ts';
+import { readNumber, readOptional, readText, shortText, writeNumber, writeOptional } from './rows.ts';
 
 /** A field that is 0 sets no limit. `max` and `perMs` go together. */
-export interface Limit {
-  readonly concurrency: number;
-  readonly max: number;
-  readonly perMs: number;
-}
+export const limitLayout = checked(
+  struct({ concurrency: varint, max: varint, perMs: varint }),
+  ({ max, perMs }) => (max === 0) === (perMs === 0),
+);
+export type Limit = ValueOf<typeof limitLayout>;
 export const noLimit: Limit = { concurrency: 0, max: 0, perMs: 0 };
 export const limitBounds = {
   concurrency: 1_000_000,
@@ -51,16 +53,18 @@ export interface Usage {
 
 export const holdScopes = ['group', 'tenant'] as const;
 export type HoldScope = (typeof holdScopes)[number];
+export const holdScope = oneOf(holdScopes);
 
 /** What an operation on a lease adds to the windows. */
-export interface Charge {
-  readonly clock: number;
-  readonly tenant: string;
+export const chargeLayout = struct({
+  clock: varint,
+  tenant: shortText,
   /** The cost of the messages that have started, the last of them no later than `at`. */
-  readonly count: number;
-  readonly at: number;
-  readonly hold: { readonly scope: HoldScope; readonly until: number } | null;
-}
+  count: varint,
+  at: varint,
+  hold: nullable(struct({ scope: holdScope, until: varint })),
+});
+export type Charge = ValueOf<typeof chargeLayout>;
 
 /** The hold and the recent starts of a tenant, or with null, of the whole group. */
 export interface WindowRow {
@@ -242,32 +246,6 @@ export class Limiter {
 
 // ------------------------------------------------------------------------------------------------------- encoding
 
-export const writeLimit = (out: ByteWriter, { concurrency, max, perMs }: Limit): void =>
-  void out.varint(concurrency).varint(max).varint(perMs);
-export function readLimit(from: ByteReader): Limit {
-  const limit = { concurrency: from.varint(), max: from.varint(), perMs: from.varint() };
-  if ((limit.max === 0) !== (limit.perMs === 0)) from.fail();
-  return limit;
-}
-
-export function readHoldScope(from: ByteReader): HoldScope {
-  const scope = holdScopes[from.u8()];
-  if (!scope) from.fail();
-  return scope ?? 'group';
-}
-
-export function writeCharge(out: ByteWriter, { clock, tenant, count, at, hold }: Charge): void {
-  out.varint(clock).text(tenant).varint(count).varint(at);
-  writeOptional(out, hold, (_, { scope, until }) => out.u8(holdScopes.indexOf(scope)).varint(until));
-}
-export const readCharge = (from: ByteReader): Charge => ({
-  clock: from.varint(),
-  tenant: readText(from),
-  count: from.varint(),
-  at: from.varint(),
-  hold: readOptional(from, () => ({ scope: readHoldScope(from), until: from.varint() })),
-});
-
 /** Whose window a row is. Before log format 11, no tenant has settings. */
 const owners = { group: 0, tenant: 1, tenantWithSettings: 2 };
 
@@ -275,7 +253,7 @@ export function writeWindow(out: ByteWriter, { group, tenant, heldUntil, starts,
   out.varint(group);
   if (tenant === null) out.u8(owners.group);
   else out.u8(settings ? owners.tenantWithSettings : owners.tenant).text(tenant);
-  if (settings) writeOptional(out.bool(settings.isPaused), settings.limit, writeLimit);
+  if (settings) writeOptional(out.bool(settings.isPaused), settings.limit, limitLayout.write);
   writeList(out.varint(heldUntil), starts, writeNumber);
 }
 export function readWindow(from: ByteReader): WindowRow {
@@ -283,7 +261,7 @@ export function readWindow(from: ByteReader): WindowRow {
   const owner = from.u8();
   const tenant = owner === owners.group ? null : readText(from);
   const hasSettings = owner === owners.tenantWithSettings;
-  const settings = hasSettings && { isPaused: from.bool(), limit: readOptional(from, readLimit) };
+  const settings = hasSettings && { isPaused: from.bool(), limit: readOptional(from, limitLayout.read) };
   const row = { group, tenant, heldUntil: from.varint(), starts: readList(from, readNumber) };
   if (owner > owners.tenantWithSettings || row.starts.length % 2 > 0) from.fail();
   return settings ? { ...row, settings } : row;

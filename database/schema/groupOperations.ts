@@ -1,23 +1,21 @@
 /** The operations that the leader logs for consumer groups. Each holds a whole row, so applying it never needs the old one. */
 
-import { type Charge, readCharge, readWindow, type WindowRow, writeCharge, writeWindow } from './groupLimits.ts';
+import { type KindsOf, kinds, varint } from '../../protocol/formats/layouts.ts';
+import { type Charge, chargeLayout, readWindow, writeWindow } from './groupLimits.ts';
 import {
-  type GroupId,
   type GroupRow,
   type Point,
   type Position,
-  type ReadyTime,
   readGroup,
   readPoint,
   readPosition,
-  readReadyTime,
+  readyTimeFields,
   writeGroup,
   writePoint,
   writePosition,
-  writeReadyTime,
 } from './groupRows.ts';
-import { type LettersRow, readLettersRow, writeLettersRow } from './letters.ts';
-import { given, readText } from './rows.ts';
+import { lettersFields } from './letters.ts';
+import { given, shortText } from './rows.ts';
 import type { HeadCodecs } from './steps.ts';
 
 export interface PositionOperation {
@@ -29,17 +27,21 @@ export interface PositionOperation {
   readonly charge?: Charge | undefined;
 }
 
+const declaredOperations = kinds({
+  ungroup: { code: 10, fields: { id: varint } },
+  letters: { code: 12, fields: { time: varint, ...lettersFields } },
+  /** It changes no row, and only reaches the node at which this claim waits. */
+  endWait: { code: 17, fields: { claim: shortText } },
+  readyTime: { code: 22, fields: readyTimeFields },
+  /** Replaces the settings of a tenant, together with its hold and its recent starts. */
+  tenant: { code: 40, fields: { row: { write: writeWindow, read: readWindow } } },
+});
+
 export type GroupOperation =
   /** `isFromNow` is only ever set when the operation creates the group. */
   | { readonly kind: 'group'; readonly row: GroupRow; readonly isFromNow: boolean; readonly endsHolds?: true }
-  | { readonly kind: 'ungroup'; readonly id: GroupId }
-  | ({ readonly kind: 'letters'; readonly time: number } & LettersRow)
-  /** It changes no row, and only reaches the node at which this claim waits. */
-  | { readonly kind: 'endWait'; readonly claim: string }
-  | ({ readonly kind: 'readyTime' } & ReadyTime)
-  /** Replaces the settings of a tenant, together with its hold and its recent starts. */
-  | { readonly kind: 'tenant'; readonly row: WindowRow }
-  | PositionOperation;
+  | PositionOperation
+  | KindsOf<typeof declaredOperations>;
 
 /** Why the leader refused a request to a group. The order is part of the log format. */
 export const groupRefusalReasons = [
@@ -58,6 +60,7 @@ export const isGroupRefusal = (reason: string): reason is GroupRefusalReason =>
   reason === 'tooManyTenants' || groupRefusalReasons.some((each) => each === reason);
 
 export const groupOperationCodecs: HeadCodecs<GroupOperation> = {
+  ...declaredOperations,
   group: {
     code: 9,
     write: (out, { row, isFromNow, endsHolds }) => {
@@ -71,22 +74,12 @@ export const groupOperationCodecs: HeadCodecs<GroupOperation> = {
       ...(from.left > 0 && given(from, from.bool()) && { endsHolds: true }),
     }),
   },
-  ungroup: {
-    code: 10,
-    write: (out, { id }) => out.varint(id),
-    read: (from) => ({ kind: 'ungroup', id: from.varint() }),
-  },
-  endWait: {
-    code: 17,
-    write: (out, { claim }) => out.text(claim),
-    read: (from) => ({ kind: 'endWait', claim: readText(from) }),
-  },
   position: {
     code: 11,
     write: (out, { position, finished, charge }) => {
       writePosition(out, position);
       if (finished || charge) writePoint(out, finished ?? { offset: 0, count: 0 });
-      if (charge) writeCharge(out, charge);
+      if (charge) chargeLayout.write(out, charge);
     },
     read: (from) => {
       const position = readPosition(from);
@@ -96,23 +89,8 @@ export const groupOperationCodecs: HeadCodecs<GroupOperation> = {
         kind: 'position',
         position,
         finished: finished?.offset || finished?.count ? finished : undefined,
-        charge: readCharge(from),
+        charge: chargeLayout.read(from),
       };
     },
-  },
-  readyTime: {
-    code: 22,
-    write: writeReadyTime,
-    read: (from) => ({ kind: 'readyTime', ...readReadyTime(from) }),
-  },
-  tenant: {
-    code: 40,
-    write: (out, { row }) => writeWindow(out, row),
-    read: (from) => ({ kind: 'tenant', row: readWindow(from) }),
-  },
-  letters: {
-    code: 12,
-    write: (out, letters) => writeLettersRow(out.varint(letters.time), letters),
-    read: (from) => ({ kind: 'letters', time: from.varint(), ...readLettersRow(from) }),
   },
 };

@@ -1,12 +1,13 @@
 /** The bytes in which a request to a consumer group (groupRequests.ts) travels to the leader. */
 
-import { type ByteReader, type ByteWriter, readList, writeList } from '../../protocol/formats/bytes.ts';
-import { holdScopes, readHoldScope, readLimit, writeLimit } from './groupLimits.ts';
+import type { ByteReader, ByteWriter } from '../../protocol/formats/bytes.ts';
+import { holdScope, limitLayout } from './groupLimits.ts';
 import {
   type ClaimRequest,
   claimTerms,
   claimTermsOf,
-  controlActions,
+  declaredReceiptRequests,
+  declaredRequests,
   type Failure,
   type GroupRequest,
   hasLimits,
@@ -15,15 +16,7 @@ import {
   type PutGroupRequest,
   type ReceiptRequest,
 } from './groupRequests.ts';
-import {
-  groupLimits,
-  readPoint,
-  readReadyTime,
-  readReceipt,
-  writePoint,
-  writeReadyTime,
-  writeReceipt,
-} from './groupRows.ts';
+import { groupLimits, receiptLayout } from './groupRows.ts';
 import { given, readNumber, readOptional, readText, writeNumber, writeOptional, writeText } from './rows.ts';
 import type { HeadCodecs } from './steps.ts';
 
@@ -40,12 +33,12 @@ function writeFlagAndPacing(out: ByteWriter, isSet: boolean | undefined, request
 }
 function writePacing(out: ByteWriter, { startedMsAgo, hold }: Pacing): void {
   writeOptional(out, startedMsAgo ?? null, writeNumber);
-  writeOptional(out, hold ?? null, (_, scope) => out.u8(holdScopes.indexOf(scope)));
+  writeOptional(out, hold ?? null, holdScope.write);
 }
 /** A pacing is empty only if a further field follows. */
 function readPacing(from: ByteReader): Pacing {
   const startedMsAgo = readOptional(from, readNumber);
-  const hold = readOptional(from, readHoldScope);
+  const hold = readOptional(from, holdScope.read);
   if (startedMsAgo === null && hold === null && from.left === 0) from.fail();
   if (startedMsAgo === null) return hold ? { hold } : {};
   return hold ? { startedMsAgo, hold } : { startedMsAgo };
@@ -68,8 +61,8 @@ function readLastNumber(from: ByteReader): number | null {
 }
 
 function readPutExtras(from: ByteReader): Pick<PutGroupRequest, 'limit' | 'tenantLimit' | 'managed'> {
-  const limit = readOptional(from, readLimit);
-  const tenantLimit = readOptional(from, readLimit);
+  const limit = readOptional(from, limitLayout.read);
+  const tenantLimit = readOptional(from, limitLayout.read);
   const managed = from.left > 0 ? given(from, from.varint()) : undefined;
   if (!limit && !tenantLimit && !managed) from.fail();
   return { ...(limit && { limit }), ...(tenantLimit && { tenantLimit }), ...(managed && { managed }) };
@@ -99,6 +92,8 @@ function readThrownAndTries(from: ByteReader): Pick<Failure, 'thrown' | 'tries'>
 }
 
 export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
+  ...declaredRequests,
+  ...declaredReceiptRequests,
   putGroup: {
     code: 105,
     write: (out, request) => {
@@ -108,7 +103,7 @@ export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
       out.text(name).text(streams).bool(isFromNow);
       for (const setting of [leaseMs, backoffMs, tries]) writeOptional(out, setting, writeNumber);
       writeLastNumber(out, maxBackoffMs, hasExtras);
-      if (hasExtras) for (const each of [limit, tenantLimit]) writeOptional(out, each, writeLimit);
+      if (hasExtras) for (const each of [limit, tenantLimit]) writeOptional(out, each, limitLayout.write);
       if (managed) out.varint(managed);
     },
     read: (from) => ({
@@ -124,11 +119,6 @@ export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
       },
       ...(from.left > 0 && readPutExtras(from)),
     }),
-  },
-  deleteGroup: {
-    code: 106,
-    write: (out, { group }) => out.varint(group),
-    read: (from) => ({ kind: 'deleteGroup', group: from.varint() }),
   },
   claim: {
     code: 107,
@@ -146,7 +136,7 @@ export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
   ack: {
     code: 108,
     write: (out, request) => {
-      writeReceipt(out.varint(request.group), request.receipt);
+      receiptLayout.write(out.varint(request.group), request.receipt);
       if (!request.isUnstarted) return writeFlagAndPacing(out, request.keepsPlace, request);
       writePacing(out.bool(request.keepsPlace === true), request);
       out.bool(true);
@@ -155,7 +145,7 @@ export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
       const request = withPacing(from, {
         kind: 'ack',
         group: from.varint(),
-        receipt: readReceipt(from),
+        receipt: receiptLayout.read(from),
         keepsPlace: readLastFlag(from),
       });
       return readLastFlag(from) ? { ...request, isUnstarted: true } : request;
@@ -164,38 +154,44 @@ export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
   renew: {
     code: 109,
     write: (out, request) => {
-      writeReceipt(out.varint(request.group), request.receipt);
+      receiptLayout.write(out.varint(request.group), request.receipt);
       writeFlagAndPacing(out, request.isAlone, request);
     },
     read: (from) =>
       withPacing(from, {
         kind: 'renew',
         group: from.varint(),
-        receipt: readReceipt(from),
+        receipt: receiptLayout.read(from),
         isAlone: readLastFlag(from),
       }),
   },
   renewAndAppend: {
     code: 132,
     write: (out, request) => {
-      writeReceipt(out.varint(request.group), request.receipt);
+      receiptLayout.write(out.varint(request.group), request.receipt);
       if (hasPacing(request)) writePacing(out, request);
     },
-    read: (from) => withPacing(from, { kind: 'renewAndAppend', group: from.varint(), receipt: readReceipt(from) }),
+    read: (from) =>
+      withPacing(from, { kind: 'renewAndAppend', group: from.varint(), receipt: receiptLayout.read(from) }),
   },
   park: {
     code: 133,
     write: (out, request) => {
-      writeReceipt(out.varint(request.group).varint(request.wakeCount), request.receipt);
+      receiptLayout.write(out.varint(request.group).varint(request.wakeCount), request.receipt);
       if (hasPacing(request)) writePacing(out, request);
     },
     read: (from) =>
-      withPacing(from, { kind: 'park', group: from.varint(), wakeCount: from.varint(), receipt: readReceipt(from) }),
+      withPacing(from, {
+        kind: 'park',
+        group: from.varint(),
+        wakeCount: from.varint(),
+        receipt: receiptLayout.read(from),
+      }),
   },
   fail: {
     code: 110,
     write: (out, request) => {
-      writeReceipt(out.varint(request.group), request.receipt);
+      receiptLayout.write(out.varint(request.group), request.receipt);
       writeOptional(out, request.error, writeText);
       const hasMore = hasPacing(request) || request.thrown !== undefined || request.tries !== undefined;
       const hasTerms = request.isPermanent === true || typeof request.retryAfterMs === 'number';
@@ -208,28 +204,13 @@ export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
     read: (from) => ({
       kind: 'fail',
       group: from.varint(),
-      receipt: readReceipt(from),
+      receipt: receiptLayout.read(from),
       error: readOptional(from, readText),
       isPermanent: from.left > 0 && given(from, from.bool()),
       retryAfterMs: readLastNumber(from),
       ...(from.left > 0 && readPacing(from)),
       ...(from.left > 0 && readThrownAndTries(from)),
     }),
-  },
-  postpone: {
-    code: 111,
-    write: (out, { group, receipt }) => writeReceipt(out.varint(group), receipt),
-    read: (from) => ({ kind: 'postpone', group: from.varint(), receipt: readReceipt(from) }),
-  },
-  control: {
-    code: 112,
-    write: (out, { group, action, stream }) =>
-      writeOptional(out.varint(group).u8(controlActions.indexOf(action)), stream, writeText),
-    read: (from) => {
-      const [group, action] = [from.varint(), controlActions[from.u8()]];
-      if (!action) from.fail();
-      return { kind: 'control', group, action: action ?? 'retry', stream: readOptional(from, readText) };
-    },
   },
   changeTenant: {
     code: 150,
@@ -238,7 +219,7 @@ export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
         .varint(group)
         .text(tenant)
         .bool(limit !== undefined);
-      if (limit !== undefined) writeOptional(out, limit, writeLimit);
+      if (limit !== undefined) writeOptional(out, limit, limitLayout.write);
       out.bool(isPaused !== undefined);
       if (isPaused !== undefined) out.bool(isPaused);
     },
@@ -246,77 +227,9 @@ export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
       kind: 'changeTenant',
       group: from.varint(),
       tenant: readText(from),
-      limit: from.bool() ? readOptional(from, readLimit) : undefined,
+      limit: from.bool() ? readOptional(from, limitLayout.read) : undefined,
       isPaused: from.bool() ? from.bool() : undefined,
     }),
-  },
-  takeLetters: {
-    code: 113,
-    write: (out, { group, stream, letters }) =>
-      writeList(out.varint(group).varint(stream), letters, (_, letter) => {
-        writePoint(out, letter);
-        writeOptional(out, letter.origin, writeText);
-      }),
-    read: (from) => ({
-      kind: 'takeLetters',
-      group: from.varint(),
-      stream: from.varint(),
-      letters: readList(from, () => ({ ...readPoint(from), origin: readOptional(from, readText) })),
-    }),
-  },
-  place: {
-    code: 114,
-    write: (out, request) => {
-      writePoint(out.varint(request.group).varint(request.stream), request);
-      out.bool(request.isPaused).varint(request.failures).bool(request.isDead).varint(request.retryAt);
-      writeOptional(out, request.error, writeText);
-    },
-    read: (from) => ({
-      kind: 'place',
-      group: from.varint(),
-      stream: from.varint(),
-      ...readPoint(from),
-      isPaused: from.bool(),
-      failures: from.varint(),
-      isDead: from.bool(),
-      retryAt: from.varint(),
-      error: readOptional(from, readText),
-    }),
-  },
-  readyTime: {
-    code: 131,
-    write: writeReadyTime,
-    read: (from) => ({ kind: 'readyTime', ...readReadyTime(from) }),
-  },
-  declareSteps: {
-    code: 134,
-    write: (out, { group }) => out.varint(group),
-    read: (from) => ({ kind: 'declareSteps', group: from.varint() }),
-  },
-  beginSuspect: {
-    code: 115,
-    write: (out, { group, receipt }) => writeReceipt(out.varint(group), receipt),
-    read: (from) => ({ kind: 'beginSuspect', group: from.varint(), receipt: readReceipt(from) }),
-  },
-  rest: {
-    code: 116,
-    write: (out, { group, receipt, ms }) => writeReceipt(out.varint(group).varint(ms), receipt),
-    read: (from) => ({ kind: 'rest', group: from.varint(), ms: from.varint(), receipt: readReceipt(from) }),
-  },
-  linger: {
-    code: 117,
-    write: (out, { group, receipt }) => writeReceipt(out.varint(group), receipt),
-    read: (from) => ({ kind: 'linger', group: from.varint(), receipt: readReceipt(from) }),
-  },
-  expire: {
-    code: 118,
-    write: (out, { group, receipt }) => writeReceipt(out.varint(group), receipt),
-    read: (from) => ({ kind: 'expire', group: from.varint(), receipt: readReceipt(from) }),
-  },
-  endWait: {
-    code: 119,
-    write: (out, { group, claim }) => out.varint(group).text(claim),
-    read: (from) => ({ kind: 'endWait', group: from.varint(), claim: readText(from) }),
   },
   take: {
     code: 127,
@@ -328,17 +241,6 @@ export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
       stream: readText(from),
       worker: readText(from),
       isOutOfTurn: from.bool(),
-    }),
-  },
-  pass: {
-    code: 128,
-    write: (out, { group, stream, report }) =>
-      writeOptional(out.varint(group).text(stream), report, (_, each) => out.text(each.stream).text(each.json)),
-    read: (from) => ({
-      kind: 'pass',
-      group: from.varint(),
-      stream: readText(from),
-      report: readOptional(from, () => ({ stream: readText(from), json: from.text() })),
     }),
   },
 };

@@ -1,8 +1,21 @@
 /** What a client asks of a consumer group. These travel to the leader like the requests to streams (requests.ts). */
 
+import {
+  bool,
+  type KindsOf,
+  kinds,
+  list,
+  nullable,
+  oneOf,
+  struct,
+  text,
+  type ValueOf,
+  varint,
+} from '../../protocol/formats/layouts.ts';
 import type { HoldScope, Limit } from './groupLimits.ts';
-import type { GroupId, GroupSettings, Point, Position, ReadyTime, Receipt } from './groupRows.ts';
-import type { StreamId } from './rows.ts';
+import type { GroupId, GroupSettings, Receipt } from './groupRows.ts';
+import { pointFields, readyTimeFields, receiptLayout } from './groupRows.ts';
+import { shortText } from './rows.ts';
 
 /** Creates a group or updates it. A setting that is null keeps its value, or gets its default. */
 export interface PutGroupRequest {
@@ -50,13 +63,6 @@ export interface Failure {
 }
 
 export const controlActions = ['pause', 'resume', 'retry'] as const;
-/** Without a stream, it pauses or resumes the whole group. `retry` ends a stream's back-off. */
-export interface ControlRequest {
-  readonly kind: 'control';
-  readonly group: GroupId;
-  readonly action: (typeof controlActions)[number];
-  readonly stream: string | null;
-}
 
 /** Changes the settings of one tenant. What is undefined stays, and a limit that is null returns the tenant to `tenantLimit`. */
 export interface TenantRequest {
@@ -65,22 +71,6 @@ export interface TenantRequest {
   readonly tenant: string;
   readonly limit: Limit | null | undefined;
   readonly isPaused: boolean | undefined;
-}
-
-/** Replays or discards letters of `dead/GROUP`, which has the id `stream`. Those to replay name the stream that they came from. */
-export interface LettersRequest {
-  readonly kind: 'takeLetters';
-  readonly group: GroupId;
-  readonly stream: StreamId;
-  readonly letters: readonly (Point & { readonly origin: string | null })[];
-}
-
-/** Moves a paused group forward to a position from a backup (R82). */
-export interface PlaceRequest
-  extends Pick<Position, 'group' | 'stream' | 'offset' | 'count' | 'isPaused' | 'failures' | 'error' | 'isDead'> {
-  readonly kind: 'place';
-  /** The wall time at which the back-off ends, or 0. Like `error` and `isDead`, it counts only if there are failures. */
-  readonly retryAt: number;
 }
 
 /** What a worker reports to a group that has limits (R84). */
@@ -101,6 +91,21 @@ interface AckRequest {
   readonly isUnstarted?: boolean;
 }
 
+const ofLease = { group: varint, receipt: receiptLayout };
+
+export const declaredReceiptRequests = kinds({
+  /** Sent by a node that cannot read the lease's messages from the archive. It is not a failure (R67). */
+  postpone: { code: 111, fields: ofLease },
+  /** The worker begins this suspect beside other work (R87). */
+  beginSuspect: { code: 115, fields: ofLease },
+  /** The worker has no capacity for this suspect, so its stream backs off for `ms` without a failure (R87). */
+  rest: { code: 116, fields: { group: varint, ms: varint, receipt: receiptLayout } },
+  /** Like `ack`, but the next message's handler may still be running, so the lease is revoked instead of ended (R88). */
+  linger: { code: 117, fields: ofLease },
+  /** The worker is known to have crashed, so its lease runs out now (R55). Only the host of an embedded node can know that. */
+  expire: { code: 118, fields: ofLease },
+});
+
 export type ReceiptRequest = Pacing &
   (
     | AckRequest
@@ -110,16 +115,7 @@ export type ReceiptRequest = Pacing &
     | { readonly kind: 'renewAndAppend'; readonly group: GroupId; readonly receipt: Receipt }
     /** Ends the lease, and delays its job until the job's stream of steps has `wakeCount` messages (R159). */
     | { readonly kind: 'park'; readonly group: GroupId; readonly receipt: Receipt; readonly wakeCount: number }
-    /** Sent by a node that cannot read the lease's messages from the archive. It is not a failure (R67). */
-    | { readonly kind: 'postpone'; readonly group: GroupId; readonly receipt: Receipt }
-    /** The worker begins this suspect beside other work (R87). */
-    | { readonly kind: 'beginSuspect'; readonly group: GroupId; readonly receipt: Receipt }
-    /** The worker has no capacity for this suspect, so its stream backs off for `ms` without a failure (R87). */
-    | { readonly kind: 'rest'; readonly group: GroupId; readonly receipt: Receipt; readonly ms: number }
-    /** Like `ack`, but the next message's handler may still be running, so the lease is revoked instead of ended (R88). */
-    | { readonly kind: 'linger'; readonly group: GroupId; readonly receipt: Receipt }
-    /** The worker is known to have crashed, so its lease runs out now (R55). Only the host of an embedded node can know that. */
-    | { readonly kind: 'expire'; readonly group: GroupId; readonly receipt: Receipt }
+    | KindsOf<typeof declaredReceiptRequests>
     | ({ readonly kind: 'fail'; readonly group: GroupId; readonly receipt: Receipt } & Failure)
   );
 
@@ -133,14 +129,49 @@ export interface TakeRequest {
   readonly isOutOfTurn: boolean;
 }
 
-/** Moves a group past the messages that this write has appended to a stream, if it has handled all earlier ones (R99). */
-export interface PassRequest {
-  readonly kind: 'pass';
-  readonly group: GroupId;
-  readonly stream: string;
-  /** What the group's worker would have appended: a JSON object, which gets the `offset` of the last message. */
-  readonly report: { readonly stream: string; readonly json: string } | null;
-}
+export const declaredRequests = kinds({
+  deleteGroup: { code: 106, fields: { group: varint } },
+  /** Without a stream, it pauses or resumes the whole group. `retry` ends a stream's back-off. */
+  control: { code: 112, fields: { group: varint, action: oneOf(controlActions), stream: nullable(shortText) } },
+  /** Replays or discards letters of `dead/GROUP`, which has the id `stream`. Those to replay name the stream that they came from. */
+  takeLetters: {
+    code: 113,
+    fields: { group: varint, stream: varint, letters: list(struct({ ...pointFields, origin: nullable(shortText) })) },
+  },
+  /** Moves a paused group forward to a position from a backup (R82). */
+  place: {
+    code: 114,
+    fields: {
+      group: varint,
+      stream: varint,
+      ...pointFields,
+      isPaused: bool,
+      failures: varint,
+      isDead: bool,
+      /** The wall time at which the back-off ends, or 0. Like `error` and `isDead`, it counts only if there are failures. */
+      retryAt: varint,
+      error: nullable(shortText),
+    },
+  },
+  /** Asks the node at which the claim with this name waits to answer it now. */
+  endWait: { code: 119, fields: { group: varint, claim: shortText } },
+  /**
+   * Moves a group past the messages that this write has appended to a stream, if it has handled all earlier ones (R99). The report is
+   * what the group's worker would have appended: a JSON object, which gets the `offset` of the last message.
+   */
+  pass: {
+    code: 128,
+    fields: { group: varint, stream: shortText, report: nullable(struct({ stream: shortText, json: text() })) },
+  },
+  /** Gives a ready stream of a paused group the place that it has in a backup (R128). */
+  readyTime: { code: 131, fields: readyTimeFields },
+  /** Notes that a worker with steps works on this queue (R157). */
+  declareSteps: { code: 134, fields: { group: varint } },
+});
+export type ControlRequest = ValueOf<typeof declaredRequests.control>;
+export type LettersRequest = ValueOf<typeof declaredRequests.takeLetters>;
+export type PlaceRequest = ValueOf<typeof declaredRequests.place>;
+export type PassRequest = ValueOf<typeof declaredRequests.pass>;
 
 /** These come after all other requests of their write. */
 export type ShortcutRequest = TakeRequest | PassRequest;
@@ -156,21 +187,7 @@ export const countBeforeShortcuts = (steps: readonly { readonly head: { readonly
 
 /** A request names an existing group by its id, because the caller's rights were checked against that group's streams. */
 export type GroupRequest =
-  | PutGroupRequest
-  | { readonly kind: 'deleteGroup'; readonly group: GroupId }
-  | ClaimRequest
-  /** Asks the node at which the claim with this name waits to answer it now. */
-  | { readonly kind: 'endWait'; readonly group: GroupId; readonly claim: string }
-  /** Notes that a worker with steps works on this queue (R157). */
-  | { readonly kind: 'declareSteps'; readonly group: GroupId }
-  | ControlRequest
-  | TenantRequest
-  | LettersRequest
-  | PlaceRequest
-  /** Gives a ready stream of a paused group the place that it has in a backup (R128). */
-  | ({ readonly kind: 'readyTime' } & ReadyTime)
-  | ShortcutRequest
-  | ReceiptRequest;
+  PutGroupRequest | ClaimRequest | TakeRequest | TenantRequest | ReceiptRequest | KindsOf<typeof declaredRequests>;
 
 export const hasLimits = (request: GroupRequest): boolean =>
   request.kind === 'putGroup' && !!(request.limit ?? request.tenantLimit);

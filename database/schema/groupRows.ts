@@ -2,7 +2,8 @@
 
 import type { Lamport } from '../../protocol/epoch.ts';
 import type { ByteReader, ByteWriter } from '../../protocol/formats/bytes.ts';
-import { isLimit, type Limits, noLimit, readLimit, type TenantSettings, writeLimit } from './groupLimits.ts';
+import { type Layout, struct, type ValueOf, varint } from '../../protocol/formats/layouts.ts';
+import { isLimit, type Limits, limitLayout, noLimit, type TenantSettings } from './groupLimits.ts';
 import { type QueueSettings, readQueueSettings, writeQueueSettings } from './jobMetadata.ts';
 import { given, readOptional, readText, type StreamId, writeOptional, writeText } from './rows.ts';
 
@@ -169,11 +170,9 @@ export interface Position extends Point {
 }
 
 /** The Lamport time from which a stream has been ready in a group. It gives the stream its place in the ready queue (R128). */
-export interface ReadyTime {
-  readonly group: GroupId;
-  readonly stream: StreamId;
-  readonly since: Lamport;
-}
+export const readyTimeFields = { group: varint, stream: varint, since: varint };
+export const readyTimeLayout = struct(readyTimeFields);
+export type ReadyTime = ValueOf<typeof readyTimeLayout>;
 
 /** The position of a group that has no row for this stream. */
 export const startOf = (
@@ -230,6 +229,8 @@ export interface Receipt extends Point {
 
 export const writePoint = (out: ByteWriter, { offset, count }: Point): void => void out.varint(offset).varint(count);
 export const readPoint = (from: ByteReader): Point => ({ offset: from.varint(), count: from.varint() });
+export const pointLayout: Layout<Point> = { write: writePoint, read: readPoint };
+export const pointFields = { offset: varint, count: varint };
 
 /** A format uses bits that are always 0 in the earlier ones to say that more fields follow. A row without them is the same in all. */
 const groupHasMore = 128;
@@ -254,7 +255,7 @@ export function writeGroup(out: ByteWriter, row: GroupRow): void {
       (queue ? groupFlags.isQueue : 0) |
       (managed ? groupFlags.hasManaged : 0),
   );
-  if (limits) for (const limit of [limits.limit, limits.tenantLimit]) writeLimit(out, limit);
+  if (limits) for (const limit of [limits.limit, limits.tenantLimit]) limitLayout.write(out, limit);
   if (queue) writeQueueSettings(out, queue);
   if (managed) out.varint(managed);
 }
@@ -271,7 +272,8 @@ export function readGroup(from: ByteReader): GroupRow {
   const tries = hasMore ? code - groupHasMore : code;
   const maxBackoffMs = hasMore ? from.varint() : defaultSettings.maxBackoffMs;
   const flags = hasMore ? from.u8() : 0;
-  const limits = flags & groupFlags.hasLimits ? { limit: readLimit(from), tenantLimit: readLimit(from) } : undefined;
+  const limits =
+    flags & groupFlags.hasLimits ? { limit: limitLayout.read(from), tenantLimit: limitLayout.read(from) } : undefined;
   const queue = flags & groupFlags.isQueue ? readQueueSettings(from) : undefined;
   const managed = flags & groupFlags.hasManaged ? given(from, from.varint()) : undefined;
   const isPaused = (flags & groupFlags.isPaused) > 0;
@@ -408,21 +410,7 @@ function withTerms(from: ByteReader, { number, size, worker }: Omit<Lease, 'shar
   return lease;
 }
 
-export function writeReadyTime(out: ByteWriter, { group, stream, since }: ReadyTime): void {
-  out.varint(group).varint(stream).varint(since);
-}
-export const readReadyTime = (from: ByteReader): ReadyTime => ({
-  group: from.varint(),
-  stream: from.varint(),
-  since: from.varint(),
-});
-
-export function writeReceipt(out: ByteWriter, { stream, lease, offset, count }: Receipt): void {
-  out.varint(stream).varint(lease).varint(offset).varint(count);
-}
-export const readReceipt = (from: ByteReader): Receipt => ({
-  stream: from.varint(),
-  lease: from.varint(),
-  offset: from.varint(),
-  count: from.varint(),
-});
+export const receiptLayout: Layout<Receipt> = {
+  write: (out, { stream, lease, offset, count }) => out.varint(stream).varint(lease).varint(offset).varint(count),
+  read: (from) => ({ stream: from.varint(), lease: from.varint(), offset: from.varint(), count: from.varint() }),
+};

@@ -8,52 +8,55 @@
  */
 
 import type { Lamport } from '../../protocol/epoch.ts';
-import { type ByteReader, type ByteWriter, readList, writeList } from '../../protocol/formats/bytes.ts';
+import { type ByteReader, readList, writeList } from '../../protocol/formats/bytes.ts';
+import {
+  bool,
+  type KindsOf,
+  kinds,
+  list,
+  nullable,
+  oneOf,
+  struct,
+  trailing,
+  type ValueOf,
+  varint,
+} from '../../protocol/formats/layouts.ts';
 import { type BulkOperation, bulkOperationCodecs } from './bulkOperations.ts';
-import { type Erasures, readErasures, writeErasures } from './erasures.ts';
+import { erasuresLayout } from './erasures.ts';
 import { type FinishLimits, readFinishLimits, writeFinishLimits } from './finish.ts';
 import { readWindow, type WindowRow, writeWindow } from './groupLimits.ts';
 import { type GroupOperation, groupOperationCodecs, groupRefusalReasons } from './groupOperations.ts';
 import {
   type GroupRow,
-  type Position,
+  pointLayout,
   type ReadyTime,
   readGroup,
-  readPoint,
   readPosition,
-  readReadyTime,
+  readyTimeLayout,
   writeGroup,
-  writePoint,
   writePosition,
-  writeReadyTime,
 } from './groupRows.ts';
 import { type JobMetadata, readMetadata, writeMetadata } from './jobMetadata.ts';
-import { type GroupsSummary, readLettersRow, writeLettersRow } from './letters.ts';
+import { lettersLayout } from './letters.ts';
 import {
-  type Copy,
+  copyLayout,
   given,
+  lastNumber,
+  oldRowLayout,
   type Producer,
-  type ProducerRow,
+  producerLayout,
+  producerRowLayout,
   type Routing,
-  readCopy,
-  readNumber,
   readOptional,
-  readProducer,
-  readProducerRow,
   readRouting,
-  readRow,
   readSettings,
   readText,
   type Settings,
   type StreamId,
-  type StreamRow,
-  writeCopy,
-  writeNumber,
+  settingsLayout,
+  shortText,
   writeOptional,
-  writeProducer,
-  writeProducerRow,
   writeRouting,
-  writeRow,
   writeSettings,
   writeText,
 } from './rows.ts';
@@ -95,21 +98,6 @@ export interface AppendOperation {
   readonly finish?: FinishLimits | undefined;
   /** The job's metadata from now on. Without it, messages remove the old metadata, which may no longer be true (R89). */
   readonly job?: JobMetadata | undefined;
-}
-
-export interface DeleteOperation {
-  readonly kind: 'delete';
-  readonly id: StreamId;
-  /** The rows that leave the table: none if the stream has forks, otherwise its own and those of deleted sources it held. */
-  readonly removed: readonly StreamId[];
-  readonly time: number;
-}
-
-export interface TruncateOperation extends Pick<StreamRow, 'id' | 'cut' | 'bytes'> {
-  readonly kind: 'truncate';
-  readonly time: number;
-  /** The leader has measured the stream's finished dead letters. */
-  readonly settledBytes?: number;
 }
 
 /** The order of these reasons is part of the log format. The first three mean that there was nothing to do. */
@@ -159,30 +147,22 @@ export const refusalReasons = [
 ] as const;
 export type RefusalReason = (typeof refusalReasons)[number];
 
-/** A refusal is logged too, so that it is answered from the committed log like any result (R44). */
-export interface Refusal {
-  readonly kind: 'refused';
-  readonly reason: RefusalReason;
-  /** The first stream of the write that failed. It is empty if a request to a group did. */
-  readonly name: string;
-  /** That stream as the leader saw it, or null if it was missing. */
-  readonly stream: Pick<StreamRow, 'id' | 'tail' | 'isClosed'> | null;
-  /** The last accepted position of the write's producer, if it has one. */
-  readonly producer: Producer | null;
-}
-
-export interface CheckpointedStream {
-  readonly row: StreamRow;
-  readonly producers: readonly ProducerRow[];
-  readonly positions: readonly Position[];
-}
+const checkpointedStream = struct({
+  row: oldRowLayout,
+  producers: list(producerRowLayout),
+  positions: list({ write: writePosition, read: readPosition }),
+});
+export type CheckpointedStream = ValueOf<typeof checkpointedStream>;
 
 /** What the table holds besides its rows. */
-export interface Summary extends GroupsSummary {
-  readonly clock: number;
-  readonly firstTime: number;
-  readonly erasures: readonly Erasures[];
-}
+const summaryLayout = struct({
+  clock: varint,
+  firstTime: varint,
+  fromNow: list(varint),
+  letters: list(lettersLayout),
+  erasures: list(erasuresLayout),
+});
+export type Summary = ValueOf<typeof summaryLayout>;
 
 /** A part of a checkpoint (checkpoint.ts). The first has the groups and the summary. Format 5 has `streams`, and format 6 `packed`. */
 export interface CheckpointOperation {
@@ -198,45 +178,50 @@ export interface CheckpointOperation {
   readonly readyTimes?: readonly ReadyTime[];
 }
 
-export type Operation =
-  | CheckpointOperation
-  | TruncateOperation
-  | ({ readonly kind: 'change' } & Pick<StreamRow, 'id' | 'settings' | 'usedAt'>)
-  | AppendOperation
-  | DeleteOperation
-  | Refusal
-  | GroupOperation
+const declaredOperations = kinds({
+  /** The rows in `removed` leave the table: none if the stream has forks, otherwise its own and those of deleted sources it held. */
+  delete: { code: 2, fields: { id: varint, removed: list(varint), time: lastNumber } },
   /** With the id 0, it only records the stream clock. */
-  | { readonly kind: 'touch'; readonly id: StreamId; readonly usedAt: number }
-  | { readonly kind: 'forget'; readonly id: StreamId; readonly producer: string }
-  | { readonly kind: 'mark'; readonly id: StreamId; readonly job: JobMetadata }
-  /** It changes nothing. Its first message is the answer to a request, and can be read again if the request's key is repeated (R92). */
-  | { readonly kind: 'reply' }
+  touch: { code: 3, fields: { id: varint, usedAt: lastNumber } },
+  forget: { code: 4, fields: { id: varint, producer: shortText } },
+  /** A refusal is logged too, so that it is answered from the committed log like any result (R44). */
+  refused: {
+    code: 5,
+    fields: {
+      reason: oneOf(refusalReasons),
+      /** The first stream of the write that failed. It is empty if a request to a group did. */
+      name: shortText,
+      /** That stream as the leader saw it, or null if it was missing. */
+      stream: nullable(struct({ id: varint, tail: varint, isClosed: bool })),
+      /** The last accepted position of the write's producer, if it has one. */
+      producer: nullable(producerLayout),
+    },
+  },
   /** A part of a kept stream's copy. Its one message holds the encoded chunks (chunks.ts). */
-  | { readonly kind: 'copy' }
-  | { readonly kind: 'copied'; readonly id: StreamId; readonly copy: Copy };
+  copy: { code: 7, hasMessages: true, fields: {} },
+  copied: { code: 8, fields: { id: varint, copy: copyLayout } },
+  /** It has `settledBytes` if the leader has measured the stream's finished dead letters. */
+  truncate: {
+    code: 13,
+    fields: { id: varint, time: varint, bytes: varint, cut: pointLayout, settledBytes: trailing(varint, undefined) },
+  },
+  change: { code: 14, fields: { id: varint, usedAt: varint, settings: settingsLayout } },
+  /** It changes nothing. Its first message is the answer to a request, and can be read again if the request's key is repeated (R92). */
+  reply: { code: 16, hasMessages: true, fields: {} },
+});
+export type DeleteOperation = ValueOf<typeof declaredOperations.delete>;
+export type Refusal = ValueOf<typeof declaredOperations.refused>;
+export type TruncateOperation = ValueOf<typeof declaredOperations.truncate>;
+
+export type Operation =
+  | AppendOperation
+  | CheckpointOperation
+  | GroupOperation
+  | { readonly kind: 'mark'; readonly id: StreamId; readonly job: JobMetadata }
+  | KindsOf<typeof declaredOperations>;
 
 /** What the log holds. Nearly all code sees only the expansion of bulk operations (R97). */
 export type LoggedOperation = Operation | BulkOperation;
-
-function readReason(from: ByteReader): RefusalReason {
-  const reason = refusalReasons[from.u8()];
-  if (!reason) from.fail();
-  return reason ?? 'notFound';
-}
-
-function writeSummary(out: ByteWriter, { fromNow, letters, clock, firstTime, erasures }: Summary): void {
-  writeList(out.varint(clock).varint(firstTime), fromNow, writeNumber);
-  writeList(out, letters, writeLettersRow);
-  writeList(out, erasures, writeErasures);
-}
-const readSummary = (from: ByteReader): Summary => ({
-  clock: from.varint(),
-  firstTime: from.varint(),
-  fromNow: readList(from, readNumber),
-  letters: readList(from, readLettersRow),
-  erasures: readList(from, readErasures),
-});
 
 const noBytes = Buffer.alloc(0);
 const readLastNumber = (from: ByteReader): number => (from.left > 0 ? given(from, from.varint()) : 0);
@@ -260,7 +245,7 @@ function readAppend(from: ByteReader): AppendOperation {
     earlier: from.varint(),
     close: from.bool(),
     settings: readOptional(from, readSettings),
-    producer: readOptional(from, readProducer),
+    producer: readOptional(from, producerLayout.read),
     seq: readOptional(from, readText),
     time: readLastNumber(from),
     usedAt: readLastNumber(from),
@@ -286,13 +271,14 @@ function readWindows(from: ByteReader): Pick<CheckpointOperation, 'windows'> {
 export const operationCodec = new StepCodec<LoggedOperation>({
   ...groupOperationCodecs,
   ...bulkOperationCodecs,
+  ...declaredOperations,
   append: {
     code: 1,
     hasMessages: true,
     write: (out, append) => {
       out.text(append.name).varint(append.id).varint(append.previous).varint(append.earlier).bool(append.close);
       writeOptional(out, append.settings, writeSettings);
-      writeOptional(out, append.producer, writeProducer);
+      writeOptional(out, append.producer, producerLayout.write);
       writeOptional(out, append.seq, writeText);
       const { time, usedAt, timers, keeps, routing, due, finish, job } = append;
       const flags =
@@ -312,107 +298,34 @@ export const operationCodec = new StepCodec<LoggedOperation>({
     },
     read: readAppend,
   },
-  delete: {
-    code: 2,
-    write: (out, { id, removed, time }) => {
-      writeList(out.varint(id), removed, writeNumber);
-      if (time > 0) out.varint(time);
-    },
-    read: (from) => ({
-      kind: 'delete',
-      id: from.varint(),
-      removed: readList(from, readNumber),
-      time: readLastNumber(from),
-    }),
-  },
-  touch: {
-    code: 3,
-    write: (out, { id, usedAt }) => (usedAt > 0 ? out.varint(id).varint(usedAt) : out.varint(id)),
-    read: (from) => ({ kind: 'touch', id: from.varint(), usedAt: readLastNumber(from) }),
-  },
-  truncate: {
-    code: 13,
-    write: (out, { id, time, bytes, cut, settledBytes }) => {
-      writePoint(out.varint(id).varint(time).varint(bytes), cut);
-      if (settledBytes !== undefined) out.varint(settledBytes);
-    },
-    read: (from) => ({
-      kind: 'truncate',
-      id: from.varint(),
-      time: from.varint(),
-      bytes: from.varint(),
-      cut: readPoint(from),
-      ...(from.left > 0 && { settledBytes: from.varint() }),
-    }),
-  },
-  change: {
-    code: 14,
-    write: (out, { id, usedAt, settings }) => writeSettings(out.varint(id).varint(usedAt), settings),
-    read: (from) => ({ kind: 'change', id: from.varint(), usedAt: from.varint(), settings: readSettings(from) }),
-  },
-  forget: {
-    code: 4,
-    write: (out, { id, producer }) => out.varint(id).text(producer),
-    read: (from) => ({ kind: 'forget', id: from.varint(), producer: readText(from) }),
-  },
-  refused: {
-    code: 5,
-    write: (out, { reason, name, stream, producer }) => {
-      out.u8(refusalReasons.indexOf(reason)).text(name);
-      writeOptional(out, stream, (_, { id, tail, isClosed }) => out.varint(id).varint(tail).bool(isClosed));
-      writeOptional(out, producer, writeProducer);
-    },
-    read: (from) => ({
-      kind: 'refused',
-      reason: readReason(from),
-      name: readText(from),
-      stream: readOptional(from, () => ({ id: from.varint(), tail: from.varint(), isClosed: from.bool() })),
-      producer: readOptional(from, readProducer),
-    }),
-  },
   mark: {
     code: 15,
     write: (out, { id, job }) => writeMetadata(out.varint(id), job),
     read: (from) => ({ kind: 'mark', id: from.varint(), job: readMetadata(from) }),
   },
-  reply: { code: 16, hasMessages: true, write: () => {}, read: () => ({ kind: 'reply' }) },
-  copy: { code: 7, hasMessages: true, write: () => {}, read: () => ({ kind: 'copy' }) },
-  copied: {
-    code: 8,
-    write: (out, { id, copy }) => writeCopy(out.varint(id), copy),
-    read: (from) => ({ kind: 'copied', id: from.varint(), copy: readCopy(from) }),
-  },
   checkpoint: {
     code: 6,
     write: (out, { groups, streams, summary, packed, timers, windows = [], readyTimes = [] }) => {
       writeList(out, groups, writeGroup);
-      writeList(out, streams, (_, { row, producers, positions }) => {
-        writeRow(out, row);
-        writeList(out, producers, writeProducerRow);
-        writeList(out, positions, writePosition);
-      });
+      writeList(out, streams, checkpointedStream.write);
       const last = [summary ? 1 : 0, packed.length, timers.length, windows.length, readyTimes.length].findLastIndex(
         Boolean,
       );
-      if (last >= 0) writeOptional(out, summary, writeSummary);
+      if (last >= 0) writeOptional(out, summary, summaryLayout.write);
       if (last >= 1) out.bytes(packed);
       if (last >= 2) writeList(out, timers, writeTimer);
       if (last >= 3) writeList(out, windows, writeWindow);
-      if (last >= 4) writeList(out, readyTimes, writeReadyTime);
+      if (last >= 4) writeList(out, readyTimes, readyTimeLayout.write);
     },
     read: (from) => ({
       kind: 'checkpoint',
       groups: readList(from, readGroup),
-      streams: readList(from, () => ({
-        row: readRow(from),
-        producers: readList(from, readProducerRow),
-        positions: readList(from, readPosition),
-      })),
-      summary: from.left > 0 ? given(from, readOptional(from, readSummary)) : null,
+      streams: readList(from, checkpointedStream.read),
+      summary: from.left > 0 ? given(from, readOptional(from, summaryLayout.read)) : null,
       packed: from.left > 0 ? given(from, from.bytes()) : noBytes,
       timers: from.left > 0 ? given(from, readList(from, readTimer)) : noTimers,
       ...(from.left > 0 && readWindows(from)),
-      ...(from.left > 0 && { readyTimes: given(from, readList(from, readReadyTime)) }),
+      ...(from.left > 0 && { readyTimes: given(from, readList(from, readyTimeLayout.read)) }),
     }),
   },
 });

@@ -19,16 +19,15 @@ import {
   writeMetadataFields,
 } from './jobMetadata.ts';
 import {
+  copyLayout,
   isUsual,
   type ProducerRow,
-  readCopy,
-  readProducerRow,
+  producerRowLayout,
   readSettings,
   type StreamId,
   type StreamRow,
   uncut,
   usualSettings,
-  writeCopy,
   writeSettings,
 } from './rows.ts';
 
@@ -82,7 +81,7 @@ function write(out: ByteWriter, { row, positions }: Stream): void {
   if (row.settledBytes > 0) out.varint(row.settledBytes);
   if (flags & flag.hasSettings) writeSettings(out, settings);
   if (usedAt > 0) out.varint(usedAt);
-  if (copy) writeCopy(out, copy);
+  if (copy) copyLayout.write(out, copy);
   if (cut.count > 0) writePoint(out, cut);
   if (seq !== null) out.text(seq);
   if (finish) writeFinish(out, finish);
@@ -115,7 +114,7 @@ function read(from: ByteReader): Stream {
     settledBytes: flags & hasSettledBytes ? from.varint() : 0,
     settings: flags & flag.hasSettings ? readSettings(from) : usualSettings[flags & flag.keep ? 'kept' : 'plain'],
     usedAt: flags & flag.hasUse ? from.varint() : 0,
-    copy: flags & flag.hasCopy ? readCopy(from) : null,
+    copy: flags & flag.hasCopy ? copyLayout.read(from) : null,
     cut: flags & flag.hasCut ? readPoint(from) : uncut,
     seq: flags & flag.hasSeq ? from.text() : null,
     finish: flags & hasFinish ? readFinish(from) : null,
@@ -244,7 +243,7 @@ export function isWellPacked(packed: Buffer): boolean {
     const stream = new ByteReader(from.bytes());
     read(stream);
     if (!stream.done) return false;
-    readList(from, readProducerRow);
+    readList(from, producerRowLayout.read);
   }
   return from.done;
 }
@@ -253,7 +252,7 @@ export function isWellPacked(packed: Buffer): boolean {
 export function* packedIn(packed: Buffer): Iterable<PackedStream> {
   for (const from = new ByteReader(packed); from.left > 0;) {
     const encoded = from.bytes();
-    const producers = readList(from, readProducerRow);
+    const producers = readList(from, producerRowLayout.read);
     if (!from.ok) throw new Error('a checkpoint holds a malformed stream');
     yield { encoded, producers, decode: () => streamPacking.read(new ByteReader(encoded)) };
   }

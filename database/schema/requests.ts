@@ -1,52 +1,38 @@
 /** What a client asks of a stream, with its conditions. The leader turns each request into one operation (decide.ts). */
 
 import type { Lamport } from '../../protocol/epoch.ts';
-import { type ByteReader, type ByteWriter, readList, writeList } from '../../protocol/formats/bytes.ts';
+import { type ByteReader, readList, writeList } from '../../protocol/formats/bytes.ts';
+import {
+  bool,
+  type KindsOf,
+  kinds,
+  nullable,
+  struct,
+  trailing,
+  type ValueOf,
+  varint,
+} from '../../protocol/formats/layouts.ts';
 import { type FinishLimits, readFinishLimits, writeFinishLimits } from './finish.ts';
 import { groupRequestCodecs } from './groupRequestCodecs.ts';
 import type { GroupRequest } from './groupRequests.ts';
-import { readPoint, writePoint } from './groupRows.ts';
+import { pointLayout } from './groupRows.ts';
 import { type JobRequest, jobRequestCodecs } from './jobRequests.ts';
 import {
   given,
+  lastNumber,
   type Producer,
+  producerLayout,
   type Routing,
-  readNumber,
   readOptional,
-  readProducer,
   readRouting,
   readText,
-  type StreamId,
-  type StreamRow,
-  writeNumber,
+  shortText,
   writeOptional,
-  writeProducer,
   writeRouting,
   writeText,
 } from './rows.ts';
 import { StepCodec } from './steps.ts';
 import { noTimers, readTimerRequest, type TimerRequest, writeTimerRequest } from './timers.ts';
-
-export interface ForkRequest {
-  readonly source: string;
-  /** Null means the source's tail. */
-  readonly offset: Lamport | null;
-  readonly subOffset: number;
-  /** The node that took the request resolves a sub-offset, by reading the stream with this id (R48). */
-  readonly resolved: { readonly source: StreamId; readonly upTo: Lamport } | null;
-}
-
-/** Creates a stream, unless it exists with the same settings. A fork inherits the settings that are not given. */
-export interface CreateRequest {
-  readonly kind: 'create';
-  readonly name: string;
-  readonly contentType: string | null;
-  readonly ttlSeconds: number | null;
-  readonly expiresAt: string | null;
-  readonly keep: boolean;
-  readonly fork: ForkRequest | null;
-  readonly close: boolean;
-}
 
 export interface AppendRequest {
   readonly kind: 'append';
@@ -92,47 +78,61 @@ export const keptAppend = (name: string, fields?: Partial<AppendRequest>): Appen
 /** As an expected offset, this requires a stream without messages. Clients write it as `-1`. */
 export const noMessage = -1;
 
-/** Null leaves a setting as it is. A new time to live, or the lack of one, also replaces a fixed expiry. */
-export interface ChangeRequest {
-  readonly kind: 'change';
-  readonly name: string;
-  readonly keep: boolean | null;
-  readonly ttl: { readonly seconds: number | null } | null;
-  readonly routing?: Routing;
-}
+const forkRequest = struct({
+  source: shortText,
+  subOffset: varint,
+  /** Null means the source's tail. */
+  offset: nullable(varint),
+  /** The node that took the request resolves a sub-offset, by reading the stream with this id (R48). */
+  resolved: nullable(struct({ source: varint, upTo: varint })),
+});
+export type ForkRequest = ValueOf<typeof forkRequest>;
 
-/** The node that took the request has found the last message to drop, by reading the stream with this id (R77). */
-export interface TruncateRequest extends Pick<StreamRow, 'name' | 'id' | 'cut'> {
-  readonly kind: 'truncate';
-}
+const declaredRequests = kinds({
+  /** Creates a stream, unless it exists with the same settings. A fork inherits the settings that are not given. */
+  create: {
+    code: 101,
+    hasMessages: true,
+    fields: {
+      name: shortText,
+      keep: bool,
+      close: bool,
+      contentType: nullable(shortText),
+      ttlSeconds: nullable(varint),
+      expiresAt: nullable(shortText),
+      fork: nullable(forkRequest),
+    },
+  },
+  /** Reports a read, which restarts the stream's time to live (R47). */
+  touch: { code: 104, fields: { id: varint } },
+  /** Null leaves a setting as it is. A new time to live, or the lack of one, also replaces a fixed expiry. */
+  change: {
+    code: 120,
+    fields: {
+      name: shortText,
+      keep: nullable(bool),
+      ttl: nullable(struct({ seconds: nullable(varint) })),
+      routing: trailing({ write: writeRouting, read: readRouting }, undefined),
+    },
+  },
+  /** The node that took the request has found the last message to drop, by reading the stream with this id (R77). */
+  truncate: { code: 121, fields: { name: shortText, id: varint, cut: pointLayout } },
+});
+export type CreateRequest = ValueOf<typeof declaredRequests.create>;
+export type ChangeRequest = ValueOf<typeof declaredRequests.change>;
+export type TruncateRequest = ValueOf<typeof declaredRequests.truncate>;
 
 export type StreamRequest =
-  | ChangeRequest
-  | TruncateRequest
-  | CreateRequest
   | AppendRequest
   | GroupRequest
   | JobRequest
   /** With `idleSince`, a wall time, the stream is deleted only if it has been idle since then. */
   | { readonly kind: 'delete'; readonly name: string; readonly idleSince?: number }
-  /** Reports a read, which restarts the stream's time to live (R47). */
-  | { readonly kind: 'touch'; readonly id: StreamId };
+  | KindsOf<typeof declaredRequests>;
 
 /** An append without any of these has a shorter encoding. */
 const hasRareFields = ({ routing, expectedTimers, finish, time }: AppendRequest): boolean =>
   !!routing || !!expectedTimers?.length || !!finish || !!time;
-
-function writeFork(out: ByteWriter, { source, offset, subOffset, resolved }: ForkRequest): void {
-  out.text(source).varint(subOffset);
-  writeOptional(out, offset, writeNumber);
-  writeOptional(out, resolved, (_, { source: id, upTo }) => out.varint(id).varint(upTo));
-}
-const readFork = (from: ByteReader): ForkRequest => ({
-  source: readText(from),
-  subOffset: from.varint(),
-  offset: readOptional(from, readNumber),
-  resolved: readOptional(from, () => ({ source: from.varint(), upTo: from.varint() })),
-});
 
 /** No append has both, because jobs are restored without their times. An empty key announces the time. */
 function readUniqueOrTime(from: ByteReader): Pick<AppendRequest, 'unique' | 'time'> {
@@ -149,7 +149,7 @@ function readAppend(from: ByteReader): AppendRequest {
     close: from.bool(),
     contentType: readOptional(from, readText),
     ifMissing: readOptional(from, () => ({ keep: from.bool() })),
-    producer: readOptional(from, readProducer),
+    producer: readOptional(from, producerLayout.read),
     seq: readOptional(from, readText),
     expected: readOptional(from, () => from.varint() + noMessage),
     timers: from.left > 0 ? given(from, readList(from, readTimerRequest)) : noTimers,
@@ -176,27 +176,7 @@ function readAppend(from: ByteReader): AppendRequest {
 export const requestCodec = new StepCodec<StreamRequest>({
   ...groupRequestCodecs,
   ...jobRequestCodecs,
-  create: {
-    code: 101,
-    hasMessages: true,
-    write: (out, request) => {
-      out.text(request.name).bool(request.keep).bool(request.close);
-      writeOptional(out, request.contentType, writeText);
-      writeOptional(out, request.ttlSeconds, writeNumber);
-      writeOptional(out, request.expiresAt, writeText);
-      writeOptional(out, request.fork, writeFork);
-    },
-    read: (from) => ({
-      kind: 'create',
-      name: readText(from),
-      keep: from.bool(),
-      close: from.bool(),
-      contentType: readOptional(from, readText),
-      ttlSeconds: readOptional(from, readNumber),
-      expiresAt: readOptional(from, readText),
-      fork: readOptional(from, readFork),
-    }),
-  },
+  ...declaredRequests,
   append: {
     code: 102,
     hasMessages: true,
@@ -204,7 +184,7 @@ export const requestCodec = new StepCodec<StreamRequest>({
       out.text(request.name).bool(request.close);
       writeOptional(out, request.contentType, writeText);
       writeOptional(out, request.ifMissing, (_, { keep }) => out.bool(keep));
-      writeOptional(out, request.producer, writeProducer);
+      writeOptional(out, request.producer, producerLayout.write);
       writeOptional(out, request.seq, writeText);
       writeOptional(out, request.expected, (_, expected) => out.varint(expected - noMessage));
       const { timers = noTimers, ttlSeconds = null, routing = null, expectedTimers = [] } = request;
@@ -224,35 +204,6 @@ export const requestCodec = new StepCodec<StreamRequest>({
   delete: {
     code: 103,
     write: (out, { name, idleSince }) => (idleSince ? out.text(name).varint(idleSince) : out.text(name)),
-    read: (from) => ({
-      kind: 'delete',
-      name: readText(from),
-      idleSince: from.left > 0 ? given(from, from.varint()) : 0,
-    }),
-  },
-  change: {
-    code: 120,
-    write: (out, { name, keep, ttl, routing }) => {
-      writeOptional(out.text(name), keep, (_, value) => out.bool(value));
-      writeOptional(out, ttl, (_, { seconds }) => writeOptional(out, seconds, writeNumber));
-      if (routing) writeRouting(out, routing);
-    },
-    read: (from) => ({
-      kind: 'change',
-      name: readText(from),
-      keep: readOptional(from, () => from.bool()),
-      ttl: readOptional(from, () => ({ seconds: readOptional(from, readNumber) })),
-      ...(from.left > 0 && { routing: readRouting(from) }),
-    }),
-  },
-  truncate: {
-    code: 121,
-    write: (out, { name, id, cut }) => writePoint(out.text(name).varint(id), cut),
-    read: (from) => ({ kind: 'truncate', name: readText(from), id: from.varint(), cut: readPoint(from) }),
-  },
-  touch: {
-    code: 104,
-    write: (out, { id }) => out.varint(id),
-    read: (from) => ({ kind: 'touch', id: from.varint() }),
+    read: (from) => ({ kind: 'delete', name: readText(from), idleSince: lastNumber.read(from) }),
   },
 });

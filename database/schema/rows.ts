@@ -6,7 +6,20 @@
  */
 
 import type { Lamport } from '../../protocol/epoch.ts';
-import { type ByteReader, type ByteWriter, readList, writeList } from '../../protocol/formats/bytes.ts';
+import type { ByteReader, ByteWriter } from '../../protocol/formats/bytes.ts';
+import {
+  bool,
+  checked,
+  constant,
+  type Layout,
+  list,
+  nullable,
+  struct,
+  text,
+  trailing,
+  type ValueOf,
+  varint,
+} from '../../protocol/formats/layouts.ts';
 import type { Finish } from './finish.ts';
 import type { JobMetadata } from './jobMetadata.ts';
 import { maxTextBytes } from './limits.ts';
@@ -14,16 +27,17 @@ import { maxTextBytes } from './limits.ts';
 export type StreamId = Lamport;
 
 /** A fork refers to the beginning of another stream instead of copying it (R48). */
-export interface Fork {
-  readonly source: StreamId;
+const forkLayout = struct({
+  source: varint,
   /** The fork inherits the source's messages up to this offset. */
-  readonly upTo: Lamport;
+  upTo: varint,
   /** The offset of the first inherited message, or 0 if there is none. */
-  readonly first: Lamport;
+  first: varint,
   /** The fork point as the client gave it. A repeated request to create the fork must give the same one. */
-  readonly offset: Lamport;
-  readonly subOffset: number;
-}
+  offset: varint,
+  subOffset: varint,
+});
+export type Fork = ValueOf<typeof forkLayout>;
 
 export const defaultPriority = 3;
 /** Priority 1 goes first. */
@@ -59,16 +73,13 @@ export interface Settings extends Routing {
   readonly fork: Fork | null;
 }
 
-/** A copy of a kept stream's first messages (R51). All its parts, and the stream's other messages, lie after the time `upTo` in the log. */
-export interface Copy {
-  readonly upTo: Lamport;
-  readonly parts: readonly CopyPart[];
-}
 /** `at` is the time of the part's `copy` operation, and `last` is the offset of its last message. */
-export interface CopyPart {
-  readonly at: Lamport;
-  readonly last: Lamport;
-}
+const copyPart = struct({ at: varint, last: varint });
+export type CopyPart = ValueOf<typeof copyPart>;
+
+/** A copy of a kept stream's first messages (R51). All its parts, and the stream's other messages, lie after the time `upTo` in the log. */
+export const copyLayout = struct({ upTo: varint, parts: list(copyPart) });
+export type Copy = ValueOf<typeof copyLayout>;
 
 export interface StreamRow {
   readonly id: StreamId;
@@ -157,19 +168,15 @@ export function given<T>(from: ByteReader, value: T): T {
 
 export const writeText = (out: ByteWriter, text: string): void => void out.text(text);
 export const readText = (from: ByteReader): string => from.text(maxTextBytes);
+export const shortText = text(maxTextBytes);
 export const writeNumber = (out: ByteWriter, value: number): void => void out.varint(value);
 export const readNumber = (from: ByteReader): number => from.varint();
 
-function writeFork(out: ByteWriter, { source, upTo, first, offset, subOffset }: Fork): void {
-  out.varint(source).varint(upTo).varint(first).varint(offset).varint(subOffset);
-}
-const readFork = (from: ByteReader): Fork => ({
-  source: from.varint(),
-  upTo: from.varint(),
-  first: from.varint(),
-  offset: from.varint(),
-  subOffset: from.varint(),
-});
+/** A number at the end, which is left out while it is 0. */
+export const lastNumber = trailing(
+  checked(varint, (value) => value > 0),
+  0,
+);
 
 /** From log format 11, this bit is added to the priority if a cost follows. */
 const hasCost = 8;
@@ -198,7 +205,7 @@ export function writeSettings(out: ByteWriter, settings: Settings): void {
   out.text(contentType).u8((keep ? settingsFlags.keep : 0) | (hasRouting(settings) ? settingsFlags.hasRouting : 0));
   writeOptional(out, ttlSeconds, writeNumber);
   writeOptional(out, expiresAt, writeText);
-  writeOptional(out, fork, writeFork);
+  writeOptional(out, fork, forkLayout.write);
   if (hasRouting(settings)) writeRouting(out, settings);
 }
 export function readSettings(from: ByteReader): Settings {
@@ -208,7 +215,7 @@ export function readSettings(from: ByteReader): Settings {
   const keep = (flags & settingsFlags.keep) > 0;
   const ttlSeconds = readOptional(from, readNumber);
   const expiresAt = readOptional(from, readText);
-  const fork = readOptional(from, readFork);
+  const fork = readOptional(from, forkLayout.read);
   const settings = { contentType, keep, ttlSeconds, expiresAt, fork };
   if (flags & settingsFlags.hasRouting) return Object.assign(settings, readRouting(from));
   return isUsual(settings) ? usualSettings[keep ? 'kept' : 'plain'] : settings;
@@ -227,53 +234,37 @@ export function isUsual(settings: Settings): boolean {
 const plain = { contentType: 'application/json', keep: false, ttlSeconds: null, expiresAt: null, fork: null };
 export const usualSettings = { plain, kept: { ...plain, keep: true } };
 
-export function writeProducer(out: ByteWriter, { id, epoch, sequence }: Producer): void {
-  out.text(id).varint(epoch).varint(sequence);
-}
-export const readProducer = (from: ByteReader): Producer => ({
-  id: readText(from),
-  epoch: from.varint(),
-  sequence: from.varint(),
+export const settingsLayout: Layout<Settings> = { write: writeSettings, read: readSettings };
+
+/** Every append of an idempotent producer has one. */
+export const producerLayout: Layout<Producer> = {
+  write: (out, { id, epoch, sequence }) => out.text(id).varint(epoch).varint(sequence),
+  read: (from) => ({ id: readText(from), epoch: from.varint(), sequence: from.varint() }),
+};
+export const producerRowLayout: Layout<ProducerRow> = struct({
+  id: shortText,
+  epoch: varint,
+  sequence: varint,
+  writtenAt: varint,
 });
 
-export function writeProducerRow(out: ByteWriter, row: ProducerRow): void {
-  writeProducer(out, row);
-  out.varint(row.writtenAt);
-}
-export const readProducerRow = (from: ByteReader): ProducerRow => ({ ...readProducer(from), writtenAt: from.varint() });
-
-export function writeCopy(out: ByteWriter, { upTo, parts }: Copy): void {
-  writeList(out.varint(upTo), parts, (_, { at, last }) => out.varint(at).varint(last));
-}
-export const readCopy = (from: ByteReader): Copy => ({
-  upTo: from.varint(),
-  parts: readList(from, () => ({ at: from.varint(), last: from.varint() })),
-});
-
-/** The encoding in checkpoints of format 5. */
-export function writeRow(out: ByteWriter, row: StreamRow): void {
-  out.varint(row.id).text(row.name);
-  writeSettings(out, row.settings);
-  out.varint(row.first).varint(row.tail).varint(row.count).varint(row.bytes).bool(row.isClosed).bool(row.isDeleted);
-  writeOptional(out, row.seq, writeText);
-  writeOptional(out, row.copy, writeCopy);
-}
-export const readRow = (from: ByteReader): StreamRow => ({
-  id: from.varint(),
-  name: readText(from),
-  settings: readSettings(from),
-  first: from.varint(),
-  tail: from.varint(),
-  count: from.varint(),
-  bytes: from.varint(),
-  isClosed: from.bool(),
-  isDeleted: from.bool(),
-  seq: readOptional(from, readText),
-  copy: readOptional(from, readCopy),
-  cut: uncut,
-  settledBytes: 0,
-  finish: null,
-  job: null,
-  time: 0,
-  usedAt: 0,
+/** A row in a checkpoint of format 5. */
+export const oldRowLayout: Layout<StreamRow> = struct({
+  id: varint,
+  name: shortText,
+  settings: settingsLayout,
+  first: varint,
+  tail: varint,
+  count: varint,
+  bytes: varint,
+  isClosed: bool,
+  isDeleted: bool,
+  seq: nullable(shortText),
+  copy: nullable(copyLayout),
+  cut: constant(uncut),
+  settledBytes: constant(0),
+  finish: constant(null),
+  job: constant(null),
+  time: constant(0),
+  usedAt: constant(0),
 });

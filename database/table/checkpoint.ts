@@ -15,7 +15,7 @@ import type { ReadyTime } from '../schema/groupRows.ts';
 import { streamSizes } from '../schema/limits.ts';
 import type { CheckpointOperation } from '../schema/operations.ts';
 import { encodedOf, type Stream } from '../schema/packing.ts';
-import { writeProducerRow } from '../schema/rows.ts';
+import { producerRowLayout } from '../schema/rows.ts';
 import { type Timer, timerKeyOf } from '../schema/timers.ts';
 import { type NameRange, rangeBelow } from './streams/streamMap.ts';
 import type { StreamTable } from './table.ts';
@@ -86,7 +86,11 @@ export class Checkpoint {
   }
   #pack(out: ByteWriter, stream: Stream): void {
     const before = out.length;
-    writeList(out.bytes(encodedOf(stream)), [...this.#table.producersOf(stream.row.id).values()], writeProducerRow);
+    writeList(
+      out.bytes(encodedOf(stream)),
+      [...this.#table.producersOf(stream.row.id).values()],
+      producerRowLayout.write,
+    );
     this.#bytes += out.length - before + rowBytes;
   }
   #addReadyTimes(readyTimes: ReadyTime[], { row }: Stream): void {

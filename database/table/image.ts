@@ -8,19 +8,17 @@
 
 import { ByteReader, ByteWriter, readList, writeList } from '../../protocol/formats/bytes.ts';
 import type { PageImage } from '../collections/packedMap.ts';
-import { readErasures, writeErasures } from '../schema/erasures.ts';
 import { readFinishLimits, writeFinishLimits } from '../schema/finish.ts';
 import { readWindow, writeWindow } from '../schema/groupLimits.ts';
 import { readGroup, readPosition, writeGroup, writePosition } from '../schema/groupRows.ts';
-import { readLettersRow, writeLettersRow } from '../schema/letters.ts';
+import { lettersLayout } from '../schema/letters.ts';
 import {
+  producerRowLayout,
   readNumber,
   readOptional,
-  readProducerRow,
   readText,
   writeNumber,
   writeOptional,
-  writeProducerRow,
   writeText,
 } from '../schema/rows.ts';
 import type { GroupImage } from './groups/group.ts';
@@ -28,6 +26,7 @@ import type { TenantQueueImage } from './groups/tenantQueue.ts';
 import { Block, bytesPerSlot } from './packed/block.ts';
 import { isWellFormed, type PackedQueueImage } from './packed/packedQueue.ts';
 import type { TableImage } from './table.ts';
+import { countsLayout } from './table.ts';
 
 export const imageLayout = 6;
 
@@ -86,7 +85,7 @@ class BlockReader {
 /** The blocks of an image, each of about `blockBytes`. They are the same every time. */
 export function* encodeImage(image: TableImage, blockBytes: number): Writing {
   const blocks = new BlockWriter(blockBytes);
-  yield* blocks.item(image.counts, writeCounts);
+  yield* blocks.item(image.counts, countsLayout.write);
   yield* blocks.list(image.streams.pages, writePage);
   yield* blocks.item(image.streams.slots.length, writeNumber);
   for (const queue of image.streams.slots) yield* encodePackedJobs(blocks, queue);
@@ -96,7 +95,7 @@ export function* encodeImage(image: TableImage, blockBytes: number): Writing {
   yield* blocks.list(image.jobs.counts, (out, [queue, counts]) => writeList(out.text(queue), counts, writeNumber));
   yield* blocks.list(image.jobs.index, writePage);
   yield* blocks.list(image.forks, writePair);
-  yield* blocks.list(image.producers, (out, [id, rows]) => writeList(out.varint(id), rows, writeProducerRow));
+  yield* blocks.list(image.producers, (out, [id, rows]) => writeList(out.varint(id), rows, producerRowLayout.write));
   yield* blocks.item(image.groups.length, writeNumber);
   for (const group of image.groups) yield* encodeGroup(blocks, group);
   yield blocks.endBlock();
@@ -104,7 +103,7 @@ export function* encodeImage(image: TableImage, blockBytes: number): Writing {
 
 export function* decodeImage(): Reading<TableImage | 'malformed'> {
   const blocks = new BlockReader();
-  const counts = yield* blocks.item(readCounts);
+  const counts = yield* blocks.item(countsLayout.read);
   const pages = yield* blocks.list(readPage);
   const streams = { pages, slots: yield* decodePackedJobs(blocks) };
   const all = yield* blocks.list(readPage);
@@ -115,7 +114,7 @@ export function* decodeImage(): Reading<TableImage | 'malformed'> {
     index: yield* blocks.list(readPage),
   };
   const forks = yield* blocks.list(readPair);
-  const producers = yield* blocks.list((from) => [from.varint(), readList(from, readProducerRow)] as const);
+  const producers = yield* blocks.list((from) => [from.varint(), readList(from, producerRowLayout.read)] as const);
   const groups: GroupImage[] = [];
   for (let left = yield* blocks.item(readNumber); left > 0; left--) groups.push(yield* decodeGroup(blocks));
   return blocks.done
@@ -145,7 +144,7 @@ function* decodePackedJobs(blocks: BlockReader): Reading<PackedQueueImage[]> {
 function* encodeGroup(blocks: BlockWriter, group: GroupImage): Writing {
   yield* blocks.item(group.row, writeGroup);
   yield* blocks.item(group, (out) => out.bool(group.isFromNow).varint(group.ownLag).varint(group.untracked));
-  yield* blocks.item({ ...group.letters, group: group.row.id }, writeLettersRow);
+  yield* blocks.item({ ...group.letters, group: group.row.id }, lettersLayout.write);
   yield* blocks.list(group.held, writePosition);
   yield* blocks.list(group.tracked, writeNumber);
   yield* blocks.list(group.lags, writeNumber);
@@ -165,7 +164,7 @@ function* decodeGroup(blocks: BlockReader): Reading<GroupImage> {
   return {
     row: yield* blocks.item(readGroup),
     ...(yield* blocks.item((from) => ({ isFromNow: from.bool(), ownLag: from.varint(), untracked: from.varint() }))),
-    letters: yield* blocks.item(readLettersRow),
+    letters: yield* blocks.item(lettersLayout.read),
     held: yield* blocks.list(readPosition),
     tracked: yield* blocks.list(readNumber),
     lags: yield* blocks.list(readNumber),
@@ -190,25 +189,6 @@ function* decodeTenantQueues(blocks: BlockReader): Reading<TenantQueueImage[]> {
     });
   return queues;
 }
-
-function writeCounts(out: ByteWriter, counts: TableImage['counts']): void {
-  out.varint(counts.size).varint(counts.producerCount).varint(counts.expiring).varint(counts.keptBytes);
-  out.varint(counts.copyOverhead).varint(counts.copyAhead);
-  out.varint(counts.appliedTo).varint(counts.clock).varint(counts.firstTime);
-  writeList(out, counts.erasures, writeErasures);
-}
-const readCounts = (from: ByteReader): TableImage['counts'] => ({
-  size: from.varint(),
-  producerCount: from.varint(),
-  expiring: from.varint(),
-  keptBytes: from.varint(),
-  copyOverhead: from.varint(),
-  copyAhead: from.varint(),
-  appliedTo: from.varint(),
-  clock: from.varint(),
-  firstTime: from.varint(),
-  erasures: readList(from, readErasures),
-});
 
 /** Only the bytes in use are written. The rest of a page's buffer may hold rows that have been deleted (R78). */
 function writePage(out: ByteWriter, { size, starts, sums, bytes }: PageImage): void {

@@ -16,10 +16,11 @@
  */
 
 import type { Lamport } from '../../protocol/epoch.ts';
+import { list, struct, type ValueOf, varint } from '../../protocol/formats/layouts.ts';
 import { invariant } from '../../protocol/logicalLog.ts';
 import type { PackedMap, Snapshot, SortedMap } from '../collections/packedMap.ts';
 import { type BulkOperation, isBulkOperation } from '../schema/bulkOperations.ts';
-import { type Erasures, withErasure } from '../schema/erasures.ts';
+import { type Erasures, erasuresLayout, withErasure } from '../schema/erasures.ts';
 import { finishOf } from '../schema/finish.ts';
 import { jobCountOf, stepOfJob, timesPerJobOf } from '../schema/folding.ts';
 import type { PositionOperation } from '../schema/groupOperations.ts';
@@ -67,19 +68,20 @@ export interface TableSnapshot {
   release(): void;
 }
 
-type Counts = Pick<
-  StreamTable,
-  | 'size'
-  | 'producerCount'
-  | 'expiring'
-  | 'keptBytes'
-  | 'copyOverhead'
-  | 'copyAhead'
-  | 'appliedTo'
-  | 'clock'
-  | 'firstTime'
-  | 'erasures'
->;
+/** The fields of the table that an image holds as they are. */
+export const countsLayout = struct({
+  size: varint,
+  producerCount: varint,
+  expiring: varint,
+  keptBytes: varint,
+  copyOverhead: varint,
+  copyAhead: varint,
+  appliedTo: varint,
+  clock: varint,
+  firstTime: varint,
+  erasures: list(erasuresLayout),
+});
+type Counts = ValueOf<typeof countsLayout>;
 
 /** All that a committed table holds, in a form that image.ts can encode while the table changes (R79). */
 export interface TableImage {

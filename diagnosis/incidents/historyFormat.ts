@@ -5,6 +5,8 @@
 
 import type { Absence, Delay, PastEvent } from '../../api/incidentShapes.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
+import { number as isNumber } from '../../protocol/formats/guards.ts';
+import { objectIn, valueIn } from '../../protocol/formats/json.ts';
 import type { KeptSlice } from './slices.ts';
 import type { Tally } from './tally.ts';
 
@@ -39,8 +41,8 @@ export function moved(entry: Entry, ms: number): Entry {
 export const headerOf = (node: NodeId): string => `${JSON.stringify({ diary: historyVersion, node })}\n`;
 /** Whether the file is this node's history, in a version that this release can read. */
 export function isHistoryOf(node: NodeId, text: string): boolean {
-  const header = parsed(text.slice(0, text.indexOf('\n'))) as { diary?: unknown; node?: unknown } | null;
-  return header?.diary === historyVersion && header.node === node;
+  const header = objectIn(text.slice(0, text.indexOf('\n')));
+  return header.diary === historyVersion && header.node === node;
 }
 
 const packed = ({ done, failed, maxMs, ended, waiting }: Tally) => [
@@ -73,19 +75,9 @@ function fieldsOf(entry: Entry): readonly unknown[] {
 
 export const entriesIn = (text: string): readonly Entry[] =>
   text.split('\n').flatMap((line) => {
-    const entry = entryIn(parsed(line));
+    const entry = entryIn(valueIn(line));
     return entry ? [entry] : [];
   });
-
-function parsed(line: string): unknown {
-  try {
-    return JSON.parse(line);
-  } catch {
-    return null;
-  }
-}
-
-const isNumber = (value: unknown): value is number => typeof value === 'number' && Number.isFinite(value);
 
 function entryIn(fields: unknown): Entry | null {
   if (!Array.isArray(fields)) return null;

@@ -8,9 +8,10 @@
  * A pause of a resting node can look shorter than it was by that interval, in the metrics and in the node's incident history. The
  * peers excuse that part of the pause too.
  */
+
 import { performance } from 'node:perf_hooks';
+import { DurationBuckets } from '../../protocol/histogram.ts';
 import { msUntilPulse } from '../../protocol/pulse.ts';
-import { Durations } from './durations.ts';
 
 const everyMs = 20;
 const restAfterMs = 1000;
@@ -18,8 +19,11 @@ const readRounds = 4;
 /** Above this lag, the time that requests spent unread in their sockets counts towards their latency. */
 const unreadMs = 20;
 
+/** The buckets for this lag, and for the durations of requests. */
+export const latencyBoundsSeconds = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 10];
+
 export class EventLoop {
-  readonly lag = new Durations();
+  readonly lag = new DurationBuckets(latencyBoundsSeconds);
   /** The heartbeat interval of the node while it rests, and otherwise null. */
   restingMs: number | null = null;
   #timer: NodeJS.Timeout | undefined;
@@ -47,7 +51,7 @@ export class EventLoop {
   readonly #tick = (): void => {
     const now = performance.now();
     const ms = Math.max(0, now - this.#last - everyMs);
-    this.lag.add(ms / 1000);
+    this.lag.add(ms);
     if (ms > unreadMs && this.#stillSince === null) this.#noteStill();
     this.#arm(now, now > this.#calledAt + restAfterMs ? this.restingMs : null);
     this.#late(ms);

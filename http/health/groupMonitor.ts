@@ -6,7 +6,7 @@
  */
 
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
-import type { GroupHistory, GroupStall } from '../../api/live/protocol.ts';
+import type { GroupHistory, GroupStall } from '../../api/groupStatus.ts';
 import { countFailingStreams } from '../../database/reading/groupState.ts';
 import { limitCauseOf } from '../../database/reading/limitStatus.ts';
 import { rangeFor } from '../../database/reading/reading.ts';

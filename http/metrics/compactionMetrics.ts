@@ -13,11 +13,10 @@ export function compactionFamilies(status: NodeStatus): Family[] {
     gauge('reclaimable_bytes', 'Estimated disk space that compaction can free.', view.reclaimable_bytes ?? null),
     counter('compaction_freed_bytes', 'Disk space that compaction has freed.', freedBytes),
     counter('compaction_written_bytes', 'Size of the files that compaction has written.', writtenBytes),
-    {
-      type: 'gauge',
-      name: 'compaction_held_back',
-      help: '1 if this cause holds compaction back; distributed-log status says what to do.',
-      samples: holdCauses.map((cause) => ({ labels: { cause }, value: Number(view.held_back?.cause === cause) })),
-    },
+    gauge(
+      'compaction_held_back',
+      '1 if this cause holds compaction back; distributed-log status says what to do.',
+      holdCauses.map((cause) => ({ labels: { cause }, value: Number(view.held_back?.cause === cause) })),
+    ),
   ];
 }

@@ -11,26 +11,24 @@ const seconds = (ms: number | null): number | null => (ms === null ? null : Math
 export function fitnessFamilies(status: NodeStatus): Family[] {
   const verdicts = verdictsIn(status);
   return [
-    {
-      type: 'gauge',
-      name: 'node_sick',
-      help: '1 if the node is sick for this cause, so that it leads only if no fitter node can; reported by every node.',
-      samples: verdicts.flatMap(({ id, fitness }) =>
+    gauge(
+      'node_sick',
+      '1 if the node is sick for this cause, so that it leads only if no fitter node can; reported by every node.',
+      verdicts.flatMap(({ id, fitness }) =>
         sicknesses.map((cause) => ({
           labels: { node: id, cause },
           value: Number(fitness.state === 'sick' && sicknessOf[fitness.cause] === cause),
         })),
       ),
-    },
-    {
-      type: 'gauge',
-      name: 'node_rest_seconds',
-      help: 'Time until a node that was sick may lead again, or 0; reported by every node.',
-      samples: verdicts.map(({ id, fitness }) => ({
+    ),
+    gauge(
+      'node_rest_seconds',
+      'Time until a node that was sick may lead again, or 0; reported by every node.',
+      verdicts.map(({ id, fitness }) => ({
         labels: { node: id },
         value: fitness.state === 'recovering' ? Math.ceil(fitness.restMs / 1000) : 0,
       })),
-    },
+    ),
     gauge(
       'clock_ahead_seconds',
       "How far this node's clock is ahead of the time on which the nodes agree; absent if there is none.",

@@ -2,8 +2,8 @@
  * Counts requests by method, route and status class, and records their durations. Also counts append stream frames. Memory is
  * bounded, because routes come from the router and unknown methods are counted as 'other'.
  */
-import type { Histogram } from '../../actors/facade.ts';
-import { Durations } from '../health/durations.ts';
+import { DurationBuckets, type Histogram } from '../../protocol/histogram.ts';
+import { latencyBoundsSeconds } from '../health/eventLoop.ts';
 
 const classes = ['1xx', '2xx', '3xx', '4xx', '5xx'];
 
@@ -14,7 +14,7 @@ interface RouteCounts {
   readonly route: string;
   /** Indexed by the first digit of the status, minus one. */
   readonly byClass: Float64Array;
-  readonly durations: Durations;
+  readonly durations: DurationBuckets;
 }
 
 interface Asked {
@@ -31,15 +31,15 @@ export class HttpMetrics {
   /** `timed` is false for live tails, whose duration is not a latency. `asked` is the request method. */
   observe(route: string, status: number, seconds: number, timed = true, asked?: string): void {
     const method = methods.has(asked) ? (asked as string) : 'other';
-    const name = `${method} ${route}`;
-    let counts = this.#routes.get(name);
-    if (counts === undefined) {
-      counts = { method, route, byClass: new Float64Array(classes.length), durations: new Durations() };
-      this.#routes.set(name, counts);
-    }
+    const counts = this.#routes.getOrInsertComputed(`${method} ${route}`, () => ({
+      method,
+      route,
+      byClass: new Float64Array(classes.length),
+      durations: new DurationBuckets(latencyBoundsSeconds),
+    }));
     const place = Math.floor(status / 100) - 1;
     counts.byClass[place] = (counts.byClass[place] ?? 0) + 1;
-    if (timed) counts.durations.add(seconds);
+    if (timed) counts.durations.add(1000 * seconds);
   }
 
   /** Yields the nonzero request counts by method, route and status class, such as '2xx'. */

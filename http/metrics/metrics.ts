@@ -1,4 +1,5 @@
 /** `GET /metrics`, as the JSON of the original plan or as text for Prometheus, and `POST /metrics/reset` for tests. */
+
 import type { MetricsReading } from '../../actors/facade.ts';
 import { type ClusterStatus, type NodeStatus, roles } from '../../actors/status.ts';
 import type { AnswerOf } from '../../api/call.ts';
@@ -16,7 +17,7 @@ import { answered, route } from '../routing/route.ts';
 import { compactionFamilies } from './compactionMetrics.ts';
 import { fitnessFamilies } from './fitnessMetrics.ts';
 import { processFamilies } from './processMetrics.ts';
-import { counter, exposition, type Family, gauge, type Sample } from './prometheus.ts';
+import { counter, exposition, type Family, gauge, histogram, type Sample } from './prometheus.ts';
 import { queueFamilies } from './queueMetrics.ts';
 import { streamFamilies } from './streamMetrics.ts';
 
@@ -87,18 +88,6 @@ const planOf = (reading: MetricsReading): AnswerOf<typeof api.getMetrics> => ({
   latency_measurements: reading.latencyMeasurements,
 });
 
-const perPeer = (
-  name: string,
-  help: string,
-  samples: readonly Sample[],
-  type: 'gauge' | 'counter' = 'gauge',
-): Family => ({
-  type,
-  name,
-  help,
-  samples,
-});
-
 /** Learners do not count towards a majority. Until the cluster has formed, every node in PEERS counts as a voter. */
 function voterFamilies({ nodes, firstId, rescue }: ClusterStatus, { nodeId, voters, peers }: NodeStatus): Family[] {
   const voting = nodes.filter(({ role }) => role === 'votes' || role === 'joins');
@@ -146,7 +135,7 @@ function nodeFamilies(status: NodeStatus): Family[] {
     ),
     gauge('is_leader', '1 if this node is the leader.', isLeader(status)),
     gauge('leader_id', 'Id of the leader as far as this node knows; 0 if there is none.', status.leaderId ?? 0),
-    perPeer(
+    gauge(
       'role',
       '1 for the current role of this node, 0 for the other roles.',
       roles.map((role) => ({ labels: { role }, value: Number(role === status.role) })),
@@ -157,38 +146,37 @@ function nodeFamilies(status: NodeStatus): Family[] {
     gauge('last_index', 'Index of the last log entry.', status.lastIndex),
     gauge('commit_index', 'Index of the last committed entry.', status.commitIndex),
     gauge('last_message_id', 'Id of the newest committed message.', status.lastId),
-    perPeer(
+    gauge(
       'peer_up',
       '1 if the peer responded recently.',
       labelled(({ up }) => Number(up)),
     ),
-    perPeer(
+    gauge(
       'peer_encrypted',
       '1 if the connection to the peer is encrypted, 0 if it is not.',
       labelled(({ encrypted }) => (encrypted === null ? null : Number(encrypted))),
     ),
-    perPeer(
+    gauge(
       'peer_rtt_seconds',
       'Smoothed round-trip time to the peer.',
       labelled(({ rttMs }) => rttMs && rttMs / 1000),
     ),
-    perPeer(
+    gauge(
       'peer_last_rtt_seconds',
       'Round-trip time of the latest ping to the peer, without smoothing.',
       labelled(({ lastRttMs }) => lastRttMs && lastRttMs / 1000),
     ),
-    perPeer(
+    counter(
       'peer_pings_answered',
       'Pings that the peer answered. Use it to sample each round-trip time only once.',
       labelled(({ pingsAnswered }) => pingsAnswered),
-      'counter',
     ),
-    perPeer(
+    gauge(
       'peer_lag_entries',
       'Number of entries that the peer is behind, even while it is down; reported by the leader.',
       labelled((peer) => peer.lagEntries),
     ),
-    perPeer(
+    gauge(
       'peer_lag_seconds',
       'How long the peer has been behind; reported by the leader.',
       labelled(({ lagMs }) => lagMs && lagMs / 1000),
@@ -241,7 +229,7 @@ const readingFamilies = (reading: MetricsReading): Family[] => [
   ...(['commit_latency', 'fsync', 'election'] as const).map((name): Family => {
     const histograms = [{ histogram: reading.histograms[name] }];
     const unit = name === 'election' ? 'duration_seconds' : 'seconds';
-    return { type: 'histogram', name: `${name}_${unit}`, help: histogramHelps[name], histograms };
+    return histogram(`${name}_${unit}`, histogramHelps[name], histograms);
   }),
 ];
 
@@ -266,18 +254,16 @@ const edgeFamilies = ({
   counter('http_ticks_skipped', 'Ticks that dashboards missed because they read too slowly.', feed.skipped),
   counter('http_stream_frames_received', 'Frames received on append streams.', metrics.framesReceived),
   counter('http_stream_frames_sent', 'Response frames sent on append streams.', metrics.framesSent),
-  {
-    type: 'counter',
-    name: 'http_requests',
-    help: 'Requests by method, route and status class.',
-    samples: [...metrics.requests()].map(({ count, ...labels }) => ({ labels, value: count })),
-  },
-  {
-    type: 'histogram',
-    name: 'http_request_duration_seconds',
-    help: 'Time until the response was sent, by method and route; excludes live tails.',
-    histograms: [...metrics.durations()].map(({ histogram, ...labels }) => ({ labels, histogram })),
-  },
+  counter(
+    'http_requests',
+    'Requests by method, route and status class.',
+    [...metrics.requests()].map(({ count, ...labels }) => ({ labels, value: count })),
+  ),
+  histogram(
+    'http_request_duration_seconds',
+    'Time until the response was sent, by method and route; excludes live tails.',
+    [...metrics.durations()].map(({ histogram, ...labels }) => ({ labels, histogram })),
+  ),
 ];
 
 const certificateFamilies = (validity: Validity | null): Family[] => [

@@ -4,7 +4,7 @@
  * - Each family appears once, with all its samples directly after its HELP and TYPE lines.
  * - Label cardinality is bounded: the values are routes, status classes, configured peers, roles and up to 3,600 consumer groups.
  */
-import type { Histogram } from '../../actors/facade.ts';
+import type { Histogram } from '../../protocol/histogram.ts';
 
 export type Labels = Readonly<Record<string, string | number>>;
 
@@ -13,31 +13,30 @@ export interface Sample {
   readonly value: number;
 }
 
-export type Family =
-  /** `name` does not include the `_total` suffix. */
-  | {
-      readonly type: 'counter' | 'gauge';
-      readonly name: string;
-      readonly help: string;
-      readonly samples: readonly Sample[];
-    }
-  | {
-      readonly type: 'histogram';
-      readonly name: string;
-      readonly help: string;
-      readonly histograms: readonly { readonly labels?: Labels; readonly histogram: Histogram }[];
-    };
+interface HistogramSample {
+  readonly labels?: Labels;
+  readonly histogram: Histogram;
+}
 
-export const gauge = (name: string, help: string, ...values: readonly (number | boolean | null)[]): Family => {
-  const samples = values.filter((value) => value !== null).map((value) => ({ value: Number(value) }));
-  return { type: 'gauge', name, help, samples };
-};
-export const counter = (name: string, help: string, value: number): Family => ({
-  type: 'counter',
-  name,
-  help,
-  samples: [{ value }],
-});
+/** `name` does not include the `_total` suffix of a counter. */
+export type Family = { readonly name: string; readonly help: string } & (
+  | { readonly type: 'counter' | 'gauge'; readonly samples: readonly Sample[] }
+  | { readonly type: 'histogram'; readonly histograms: readonly HistogramSample[] }
+);
+
+/** One value without labels, none for null, or a sample for each set of labels. */
+type Values = number | boolean | null | readonly Sample[];
+
+function family(type: 'counter' | 'gauge', name: string, help: string, values: Values): Family {
+  const samples = typeof values === 'object' ? (values ?? []) : [{ value: Number(values) }];
+  return { type, name, help, samples };
+}
+export const gauge = (name: string, help: string, values: Values): Family => family('gauge', name, help, values);
+export const counter = (name: string, help: string, values: Values): Family => family('counter', name, help, values);
+
+export function histogram(name: string, help: string, histograms: readonly HistogramSample[]): Family {
+  return { type: 'histogram', name, help, histograms };
+}
 
 /** The `process_…` names are standard across Prometheus clients. All other names get our prefix. */
 const prefixed = (name: string): string => (name.startsWith('process_') ? name : `dlog_${name}`);

@@ -4,6 +4,7 @@ import type { StreamsFacade } from '../../actors/facade.ts';
 import { countsOf, isActive } from '../../database/reading/jobState.ts';
 import { QueueStats } from '../../database/table/jobs/stats.ts';
 import type { Family } from './prometheus.ts';
+import { counter, gauge, histogram } from './prometheus.ts';
 
 interface QueueFigures {
   readonly queue: string;
@@ -29,29 +30,25 @@ function figuresOf(streams: StreamsFacade): QueueFigures[] {
 
 export function queueFamilies(streams: StreamsFacade): Family[] {
   const queues = figuresOf(streams);
-  const times = (kind: 'waiting' | 'running', help: string): Family => ({
-    type: 'histogram',
-    name: `queue_${kind}_seconds`,
-    help,
-    histograms: queues.map(({ queue, stats }) => ({ labels: { queue }, histogram: stats[kind] })),
-  });
+  const times = (kind: 'waiting' | 'running', help: string): Family => {
+    const samples = queues.map(({ queue, stats }) => ({ labels: { queue }, histogram: stats[kind].read() }));
+    return histogram(`queue_${kind}_seconds`, help, samples);
+  };
   return [
-    {
-      type: 'gauge',
-      name: 'queue_jobs',
-      help: 'Jobs of the queue, by state.',
-      samples: queues.flatMap(({ queue, counts }) =>
+    gauge(
+      'queue_jobs',
+      'Jobs of the queue, by state.',
+      queues.flatMap(({ queue, counts }) =>
         Object.entries(counts).map(([state, value]) => ({ labels: { queue, state }, value })),
       ),
-    },
-    {
-      type: 'counter',
-      name: 'queue_outcomes',
-      help: 'Jobs that became done, dead or cancelled, and tries that failed, while this node was the leader.',
-      samples: queues.flatMap(({ queue, stats }) =>
+    ),
+    counter(
+      'queue_outcomes',
+      'Jobs that became done, dead or cancelled, and tries that failed, while this node was the leader.',
+      queues.flatMap(({ queue, stats }) =>
         Object.entries(stats.outcomes).map(([outcome, value]) => ({ labels: { queue, outcome }, value })),
       ),
-    },
+    ),
     times('waiting', 'Time from when a job is due until its first try, measured by the leader.'),
     times('running', 'Time from the start of a try until its end, measured by the leader.'),
   ];

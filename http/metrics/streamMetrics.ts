@@ -7,7 +7,7 @@ import { isInChosenWait } from '../../database/schema/groupRows.ts';
 import type { Group } from '../../database/table/groups/group.ts';
 import { type LimitUse, limitUses } from '../../diagnosis/cluster/limitUse.ts';
 import type { GroupMonitor } from '../health/groupMonitor.ts';
-import { counter, type Family, gauge } from './prometheus.ts';
+import { counter, type Family, gauge, type Sample } from './prometheus.ts';
 
 /** A workflow's instance reaches this after about a minute without a worker that can continue it. */
 const manyFailures = 50;
@@ -27,21 +27,16 @@ export function streamFamilies(
 ): Family[] {
   const view = streams.view();
   const table = view.kind === 'view' ? view.table : undefined;
-  const byGroup = (name: string, help: string, countOf: (group: Group, view: StreamsView) => number) => ({
-    type: 'gauge' as const,
-    name,
-    help,
-    samples:
-      view.kind === 'view'
-        ? view.table.groups.all.map((group) => ({ labels: { group: group.row.name }, value: countOf(group, view) }))
-        : [],
-  });
-  const byLimit = (name: string, help: string, of: (use: LimitUse) => number): Family => ({
-    type: 'gauge',
-    name,
-    help,
-    samples: limitUses(streams).map((use) => ({ labels: { limit: use.name }, value: of(use) })),
-  });
+  const groupSamples = (countOf: (group: Group, view: StreamsView) => number): Sample[] =>
+    view.kind === 'view'
+      ? view.table.groups.all.map((group) => ({ labels: { group: group.row.name }, value: countOf(group, view) }))
+      : [];
+  const byGroup = (name: string, help: string, countOf: Parameters<typeof groupSamples>[0]): Family =>
+    gauge(name, help, groupSamples(countOf));
+  const byLimit = (name: string, help: string, of: (use: LimitUse) => number): Family => {
+    const samples = limitUses(streams).map((use) => ({ labels: { limit: use.name }, value: of(use) }));
+    return gauge(name, help, samples);
+  };
   return [
     byLimit(
       'limit',
@@ -55,22 +50,22 @@ export function streamFamilies(
       'Size of the messages in kept streams, which retention copies instead of removing.',
       table?.keptBytes ?? null,
     ),
-    {
-      type: 'counter',
-      name: 'stream_writes',
-      help: 'Stream writes that this node accepted and the leader decided, by result: written, unchanged or refused.',
-      samples: Object.entries(streamWrites).map(([result, value]) => ({ labels: { result }, value })),
-    },
+    counter(
+      'stream_writes',
+      'Stream writes that this node accepted and the leader decided, by result: written, unchanged or refused.',
+      Object.entries(streamWrites).map(([result, value]) => ({ labels: { result }, value })),
+    ),
     counter('stream_messages_sent', 'Committed stream messages that this node accepted.', streamMessages.sent),
     counter(
       'stream_messages_received',
       'Committed stream messages that other nodes accepted.',
       streamMessages.received,
     ),
-    {
-      ...byGroup('group_handled', 'Messages that the consumer group has passed.', ({ handled }) => handled),
-      type: 'counter',
-    },
+    counter(
+      'group_handled',
+      'Messages that the consumer group has passed.',
+      groupSamples(({ handled }) => handled),
+    ),
     byGroup(
       'group_stalled_age_seconds',
       'Age of the oldest waiting message if the group has had lag but no progress for 30 seconds, and 0 otherwise.',

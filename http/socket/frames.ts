@@ -8,6 +8,7 @@
 
 import { HttpError } from '../../api/errors.ts';
 import { nameIn } from '../../api/parsing/query.ts';
+import { objectIn } from '../../protocol/formats/json.ts';
 import type { RawPart } from '../exchange.ts';
 
 export interface CallRecord {
@@ -96,15 +97,6 @@ function partsIn(keys: unknown, body: Buffer): RawPart[] | string {
 }
 
 const isId = (value: unknown): value is number => Number.isSafeInteger(value);
-
-function objectIn(text: string): Record<string, unknown> {
-  try {
-    const value: unknown = JSON.parse(text);
-    return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : {};
-  } catch {
-    return {};
-  }
-}
 
 /** A response without an id is about the whole connection. */
 export const answerRecord = (id: number | null, status: number, headers: object, body: string): string =>

@@ -3,42 +3,45 @@
  * leader trims what the archive lacks, even one that cannot reach the bucket.
  */
 
-import type { Index, Lamport } from '../epoch.ts';
-import { type ByteReader, type ByteWriter, readList, writeList } from '../formats/bytes.ts';
+import type { Index } from '../epoch.ts';
+import { checked, list, struct, text, type ValueOf, varint } from '../formats/layouts.ts';
 
 /** A start of the log, in each of the three ways in which readers count. */
-export interface Start {
-  readonly index: Index;
+const startLayout = struct({
+  index: varint,
   /** This may be in the middle of the batch at `index`. */
-  readonly firstId: number;
+  firstId: varint,
   /** The Lamport time of that batch, or 0 if no stream message precedes it. */
-  readonly lamport: Lamport;
-}
+  lamport: varint,
+});
+export type Start = ValueOf<typeof startLayout>;
+
+const timelineNameLayout = checked(text(64), (name) => clusterOfTimeline(name) !== null);
 
 /** A folder in the bucket that one cluster writes. A rescued or restored cluster has another id, and begins a new timeline. */
-export interface Timeline {
-  readonly name: string;
-  readonly start: Start;
-}
+const timelineLayout = struct({ name: timelineNameLayout, start: startLayout });
+export type Timeline = ValueOf<typeof timelineLayout>;
 
 /** The ids from `firstId` up to, but not including, `nextId` have no message and never will (R42). */
-export interface IdGap {
-  readonly firstId: number;
-  readonly nextId: number;
+const gapLayout = struct({
+  firstId: varint,
+  nextId: varint,
   /** The time of the rescue in seconds, or 0 if a restore made the gap to preserve the original ids. */
-  readonly wallTime: number;
-}
+  wallTime: varint,
+});
+export type IdGap = ValueOf<typeof gapLayout>;
 
-export interface ArchiveState {
+export const archiveLayout = struct({
   /** Oldest first, and never empty. Each is read only up to the start of the next. */
-  readonly timelines: readonly Timeline[];
+  timelines: checked(list(timelineLayout), ({ length }) => length > 0),
   /** Nothing before this can be read any more. */
-  readonly start: Start;
+  start: startLayout,
   /** Every moment of this period stays restorable (R68). 0 keeps everything. */
-  readonly seconds: number;
+  seconds: varint,
   /** The id gaps after the start. Nodes have trimmed the entries that declared them. */
-  readonly gaps: readonly IdGap[];
-}
+  gaps: list(gapLayout),
+});
+export type ArchiveState = ValueOf<typeof archiveLayout>;
 
 export const newestTimeline = ({ timelines }: ArchiveState): Timeline => timelines.at(-1) as Timeline;
 
@@ -80,30 +83,3 @@ export type TrimTarget = { readonly id: number } | { readonly index: Index };
 /** Whether the chunks hold everything up to and including the batch at which the log would start. */
 export const covers = ({ index, nextId }: Omit<ArchivedTo, 'timeline'>, target: TrimTarget): boolean =>
   'id' in target ? nextId > target.id : index >= target.index;
-
-// ------------------------------------------------------------------------------------------------------- encoding
-
-const writeStart = (out: ByteWriter, { index, firstId, lamport }: Start): ByteWriter =>
-  out.varint(index).varint(firstId).varint(lamport);
-const readStart = (from: ByteReader): Start => ({
-  index: from.varint(),
-  firstId: from.varint(),
-  lamport: from.varint(),
-});
-
-export function writeArchiveState(out: ByteWriter, { timelines, start, seconds, gaps }: ArchiveState): void {
-  writeList(out, timelines, (_, timeline) => writeStart(out.text(timeline.name), timeline.start));
-  writeStart(out, start).varint(seconds);
-  writeList(out, gaps, (_, { firstId, nextId, wallTime }) => out.varint(firstId).varint(nextId).varint(wallTime));
-}
-
-export function readArchiveState(from: ByteReader): ArchiveState {
-  const timelines = readList(from, () => ({ name: from.text(64), start: readStart(from) }));
-  if (timelines.length === 0 || timelines.some(({ name }) => clusterOfTimeline(name) === null)) from.fail();
-  return {
-    timelines,
-    start: readStart(from),
-    seconds: from.varint(),
-    gaps: readList(from, () => ({ firstId: from.varint(), nextId: from.varint(), wallTime: from.varint() })),
-  };
-}

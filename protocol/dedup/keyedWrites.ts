@@ -15,8 +15,9 @@
  * A batch is checkpointed completely or not at all, so it leaves the same marks in every key table (keyTable.ts).
  */
 
-import type { Epoch, Index, Lamport, NodeId } from '../epoch.ts';
+import type { Index, Lamport, NodeId } from '../epoch.ts';
 import { type ByteReader, ByteWriter } from '../formats/bytes.ts';
+import { integer, list, nullable, struct, type ValueOf, varint } from '../formats/layouts.ts';
 import {
   bodyHashBytes,
   indexIn,
@@ -72,18 +73,21 @@ export interface CheckpointedBatch {
   readonly baseIndex: Index;
   readonly writes: KeyedWrites;
 }
-export interface LogPlace {
-  readonly index: Index;
-  readonly lamport: Lamport;
-}
+export const logPlace = struct({ index: varint, lamport: varint });
+export type LogPlace = ValueOf<typeof logPlace>;
+
+const maxVolumes = 1000;
+
 /** The key table's state as of this entry, for nodes that do not have the earlier entries. */
-export interface KeysMemory {
+const keysMemory = struct({
   /** The epoch of the log's very first entry, which is part of the `Log-Id`. */
-  readonly firstEpoch: Epoch;
+  firstEpoch: integer,
   /** See keyTable.ts. */
-  readonly floor: LogPlace;
-  readonly volumes: readonly { readonly count: number; readonly end: LogPlace }[];
-}
+  floor: logPlace,
+  volumes: list(struct({ count: varint, end: logPlace }), maxVolumes),
+});
+export type KeysMemory = ValueOf<typeof keysMemory>;
+
 export interface CheckpointEntry {
   /** Set only in the checkpoint's last entry, just before the start of the log moves. */
   readonly memory: KeysMemory | null;
@@ -93,12 +97,6 @@ export interface CheckpointEntry {
 
 export const hasRuns = ({ batches }: CheckpointEntry): boolean =>
   batches.some(({ writes }) => [...writes.values()].some(({ run }) => run));
-
-const maxVolumes = 1000;
-const writePlace = (out: ByteWriter, { index, lamport }: LogPlace): void => {
-  out.varint(index).varint(lamport);
-};
-const readPlace = (from: ByteReader): LogPlace => ({ index: from.varint(), lamport: from.varint() });
 
 function sharedBytes(a: Buffer, b: Buffer): number {
   const most = Math.min(a.length, b.length);
@@ -111,13 +109,7 @@ const nothingBefore = { firstId: 0, firstLamport: 0, count: 0, bodyHash: '', ori
 
 export function encodeCheckpointEntry({ memory, batches }: CheckpointEntry): Buffer {
   const out = new ByteWriter(4096);
-  out.bool(memory !== null);
-  if (memory) {
-    out.f64(memory.firstEpoch);
-    writePlace(out, memory.floor);
-    out.varint(memory.volumes.length);
-    for (const { count, end } of memory.volumes) writePlace(out.varint(count), end);
-  }
+  nullable(keysMemory).write(out, memory);
   out.varint(batches.length);
   let begin = 0;
   let before: KeyedWrite = nothingBefore;
@@ -146,7 +138,7 @@ export function encodeCheckpointEntry({ memory, batches }: CheckpointEntry): Buf
 
 /** Check `from.ok` for errors. */
 export function readCheckpointEntry(from: ByteReader): CheckpointEntry {
-  const memory = from.bool() ? readMemory(from) : null;
+  const memory = nullable(keysMemory).read(from);
   const batches: CheckpointedBatch[] = [];
   let begin = 0;
   let before: KeyedWrite = nothingBefore;
@@ -177,14 +169,4 @@ export function readCheckpointEntry(from: ByteReader): CheckpointEntry {
     batches.push({ baseIndex: begin, writes });
   }
   return { memory, batches };
-}
-
-function readMemory(from: ByteReader): KeysMemory {
-  const firstEpoch = from.integer();
-  const floor = readPlace(from);
-  const count = from.varint();
-  if (count > maxVolumes) from.fail();
-  const volumes: { count: number; end: LogPlace }[] = [];
-  for (let i = 0; i < count && from.ok; i++) volumes.push({ count: from.varint(), end: readPlace(from) });
-  return { firstEpoch, floor, volumes };
 }

@@ -8,7 +8,7 @@
  */
 
 import { type Epoch, type NodeId, nextEpoch, ownerOf, type Position } from '../epoch.ts';
-import type { HandoverToken, Nack, Ping, Prepare, ProbeNo, Unelectable } from '../formats/frames.ts';
+import type { FrameOf, HandoverToken, Ping, Prepare, Unelectable } from '../formats/frames.ts';
 import { invariant } from '../logicalLog.ts';
 import { type Configuration, formedWith, type Incarnation, type Roster } from '../membership/configuration.ts';
 import { Checkup } from './checkup.ts';
@@ -299,7 +299,7 @@ export class Ballot {
   }
 
   /** Answers a pre-vote: refuses while a leader is alive (R12) or to run instead (R14). Compares no epochs and no logs (R13). */
-  judgeProbe(from: NodeId, standing: Standing, now: number): 'ok' | ProbeNo['reason'] {
+  judgeProbe(from: NodeId, standing: Standing, now: number): 'ok' | FrameOf<'probeNo'>['reason'] {
     if (!this.mayVote) return 'abstain';
     if (standing.leads || (this.leaderAlive(now) && this.leader?.id !== from)) return 'leader';
     const deferenceMs = (this.#voterCount + 2) * this.timing.staggerMs;
@@ -333,7 +333,7 @@ export class Ballot {
     return this.leaderAlive(now) && this.leader?.id !== from ? 'nack' : 'promise';
   }
 
-  nack(refused: Epoch, standing: Standing, now: number): Nack {
+  nack(refused: Epoch, standing: Standing, now: number): FrameOf<'nack'> {
     const leaderEpoch = standing.leads ? this.#promised : this.leaderAlive(now) ? (this.leader?.epoch ?? 0) : 0;
     return { kind: 'nack', refused, seenEpoch: this.seen, leaderEpoch };
   }

@@ -283,9 +283,11 @@ export function writeList<T>(out: ByteWriter, list: readonly T[], write: (out: B
   out.varint(list.length);
   for (const value of list) write(out, value);
 }
-export function readList<T>(from: ByteReader, read: (from: ByteReader) => T): T[] {
+export function readList<T>(from: ByteReader, read: (from: ByteReader) => T, maxLength = Infinity): T[] {
+  const length = from.varint();
+  if (length > maxLength) from.fail();
   const list: T[] = [];
-  for (let left = from.varint(); left > 0 && from.ok; left--) list.push(read(from));
+  while (list.length < length && from.ok) list.push(read(from));
   return list;
 }
 

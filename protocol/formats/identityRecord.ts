@@ -15,6 +15,8 @@ import { type Epoch, type Index, isNodeId, type NodeId } from '../epoch.ts';
 import { invariant } from '../logicalLog.ts';
 import { type Incarnation, maxMembers, maxVoters, type Roster } from '../membership/configuration.ts';
 import { asRecord } from '../unknown.ts';
+import { bool, list, maybe, orNull, pair, record, whole } from './guards.ts';
+import { valueIn } from './json.ts';
 import { newestFormat } from './logFormats.ts';
 import type { Place, Unreadable } from './record.ts';
 
@@ -134,82 +136,47 @@ export function decodeSlot(bytes: Buffer): Slot | 'blank' | Unreadable {
   const version = bytes[8] as number;
   if (version < 1 || version > newestFormat) return 'unsupported';
   const sequence = bytes.readDoubleBE(16);
-  const read = identityOf(parse(bytes.toString('utf8', headerBytes, end)));
+  const read = parseIdentity(valueIn(bytes.toString('utf8', headerBytes, end)));
   const identity = read && version > 1 ? { ...read, format: version } : read;
-  return identity && isCount(sequence) ? { sequence, identity } : 'malformed';
+  return identity && whole(sequence) ? { sequence, identity } : 'malformed';
 }
 
-const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= 0;
 const isName = (value: unknown): value is string => typeof value === 'string' && value.length > 0 && value.length <= 64;
+const isRoster = (maxSize: number) => list(pair(isNodeId, isName), maxSize);
+const isSighting = record({ id: isNodeId, disk: isName, boot: whole, index: whole });
+const isExtent = record({ segment: whole, offset: whole, fileBytes: whole });
 
-function parse(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return null;
-  }
-}
+/** A slot is malformed without these. The other members are only evidence, and are ignored if they are unreadable. */
+const isStoredIdentity = record({
+  clusterId: orNull(isName),
+  nodeId: isNodeId,
+  incarnation: isName,
+  roster: orNull(isRoster(maxVoters)),
+  foundersFormat: maybe(whole),
+  membership: list(isNodeId, maxMembers),
+  promised: whole,
+  promisedTo: maybe(orNull(isName)),
+  boot: whole,
+  damaged: bool,
+  voters: maybe(orNull(isRoster(2 * maxVoters))),
+  rescue: maybe(record({ firstId: whole, nextId: whole, wallTime: whole })),
+});
 
-function identityOf(value: unknown): Identity | null {
-  if (typeof value !== 'object' || value === null) return null;
-  const fields = value as Partial<Record<keyof Identity, unknown>>;
-  const {
-    clusterId,
-    nodeId,
-    incarnation,
-    roster,
-    foundersFormat,
-    membership,
-    promised,
-    promisedTo = null,
-    boot,
-    damaged,
-    rescue,
-  } = fields;
-  if (clusterId !== null && !isName(clusterId)) return null;
-  if (!isNodeId(nodeId) || !isName(incarnation) || typeof damaged !== 'boolean') return null;
-  if (!isCount(promised) || !isCount(boot) || (promisedTo !== null && !isName(promisedTo))) return null;
-  if (!Array.isArray(membership) || membership.length > maxMembers || !membership.every(isNodeId)) return null;
-  const members = rosterOf(roster, maxVoters);
-  if (members === 'malformed') return null;
-  if (foundersFormat !== undefined && !isCount(foundersFormat)) return null;
-  const required = { clusterId, nodeId, incarnation, roster: members, membership, promised, promisedTo, boot, damaged };
-  const extent = extentOf(fields.extent);
-  const voters = rosterOf(fields.voters ?? null, 2 * maxVoters);
-  if (voters === 'malformed') return null;
-  const read = {
+function parseIdentity(value: unknown): Identity | null {
+  if (!isStoredIdentity(value)) return null;
+  const { clusterId, nodeId, incarnation, membership, promised, promisedTo = null, boot, damaged } = value;
+  const required = { clusterId, nodeId, incarnation, membership, promised, promisedTo, boot, damaged };
+  const { roster, foundersFormat, voters, rescue } = value;
+  const { extent, isDiskOutdated, earlierBoots, sightings } = asRecord(value);
+  return {
     ...required,
+    roster: roster && new Map(roster),
     ...(foundersFormat !== undefined && { foundersFormat }),
-    ...(extent && { extent }),
-    ...(voters && { voters }),
-    ...(fields.isDiskOutdated === true && { isDiskOutdated: true }),
-    ...(Array.isArray(fields.earlierBoots) && { earlierBoots: fields.earlierBoots.filter(isCount) }),
-    ...(Array.isArray(fields.sightings) && { sightings: fields.sightings.filter(isSighting) }),
+    ...(isExtent(extent) && { extent }),
+    ...(voters && { voters: new Map(voters) }),
+    ...(isDiskOutdated === true && { isDiskOutdated }),
+    ...(Array.isArray(earlierBoots) && { earlierBoots: earlierBoots.filter(whole) }),
+    ...(Array.isArray(sightings) && { sightings: sightings.filter(isSighting) }),
+    ...(rescue && { rescue }),
   };
-  if (rescue === undefined) return read;
-  const { firstId, nextId, wallTime } = asRecord(rescue);
-  return isCount(firstId) && isCount(nextId) && isCount(wallTime)
-    ? { ...read, rescue: { firstId, nextId, wallTime } }
-    : null;
-}
-
-function isSighting(value: unknown): value is Sighting {
-  const { id, disk, boot, index } = asRecord(value);
-  return isNodeId(id) && isName(disk) && isCount(boot) && isCount(index);
-}
-
-function extentOf(value: unknown): Extent | null {
-  const { segment, offset, fileBytes } = asRecord(value);
-  return isCount(segment) && isCount(offset) && isCount(fileBytes) ? { segment, offset, fileBytes } : null;
-}
-
-function rosterOf(value: unknown, maxSize: number): Roster | null | 'malformed' {
-  if (value === null) return null;
-  if (!Array.isArray(value) || value.length > maxSize) return 'malformed';
-  const roster = new Map<NodeId, Incarnation>();
-  for (const pair of value) {
-    if (!Array.isArray(pair) || !isNodeId(pair[0]) || !isName(pair[1])) return 'malformed';
-    roster.set(pair[0], pair[1]);
-  }
-  return roster;
 }

@@ -62,7 +62,8 @@ function endOfString(json: string, start: number): number {
   }
 }
 
-function valueIn(text: string): unknown {
+/** Returns undefined unless the text is JSON. */
+export function valueIn(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {

@@ -5,9 +5,10 @@
  *   | the hold: cause u8 (0 for none), node u16 | whether sizes follow u8 | checkpoint bytes varint | earlier bytes varint
  */
 
-import type { LogPlace } from '../dedup/keyedWrites.ts';
-import type { Index, NodeId } from '../epoch.ts';
+import { logPlace } from '../dedup/keyedWrites.ts';
+import type { NodeId } from '../epoch.ts';
 import type { ByteReader, ByteWriter } from '../formats/bytes.ts';
+import { type Layout, nullable, struct, type ValueOf, varint } from '../formats/layouts.ts';
 
 const causes = [null, 'follower', 'archive', 'trim', 'setting'] as const;
 
@@ -19,22 +20,35 @@ export interface HorizonHold {
 }
 
 /** The sizes of the two newest checkpoints and of the writes between them. Any leader can tell by them whether another is worthwhile (R151). */
-export interface CheckpointSizes {
+const checkpointSizes = struct({
   /** The estimated size of the newest checkpoint. */
-  readonly checkpointBytes: number;
+  checkpointBytes: varint,
   /** That of the one before, plus the stream writes between the two. */
-  readonly earlierBytes: number;
-}
+  earlierBytes: varint,
+});
+export type CheckpointSizes = ValueOf<typeof checkpointSizes>;
 
-export interface CompactionState {
+const horizonHold: Layout<HorizonHold | null> = {
+  write(out, hold) {
+    out.u8(causes.indexOf(hold?.cause ?? null));
+    if (hold) out.u16(hold.node);
+  },
+  read(from) {
+    const cause = from.oneOf(causes);
+    return cause && { cause, node: from.u16() };
+  },
+};
+
+const stateLayout = struct({
   /** Nodes may compact the entries before this index (R131). */
-  readonly horizon: Index;
+  horizon: varint,
   /** Short-lived keys up to this entry are forgotten (R138). */
-  readonly shortKeyFloor: LogPlace;
-  readonly horizonHold: HorizonHold | null;
+  shortKeyFloor: logPlace,
+  horizonHold,
   /** Null if the newest checkpoint was written in an older log format. */
-  readonly checkpointSizes: CheckpointSizes | null;
-}
+  checkpointSizes: nullable(checkpointSizes),
+});
+export type CompactionState = ValueOf<typeof stateLayout>;
 
 export const beforeCompaction: CompactionState = {
   horizon: 0,
@@ -47,24 +61,13 @@ const isSet = ({ horizon, shortKeyFloor, horizonHold, checkpointSizes }: Compact
   horizon > 0 || shortKeyFloor.index > 0 || horizonHold !== null || checkpointSizes !== null;
 
 export function writeCompactionState(out: ByteWriter, state: CompactionState): void {
-  if (!isSet(state)) return;
-  const { horizon, shortKeyFloor, horizonHold: hold, checkpointSizes: sizes } = state;
-  out.u8(0).varint(horizon).varint(shortKeyFloor.index).varint(shortKeyFloor.lamport);
-  out.u8(causes.indexOf(hold?.cause ?? null));
-  if (hold) out.u16(hold.node);
-  out.u8(sizes ? 1 : 0);
-  if (sizes) out.varint(sizes.checkpointBytes).varint(sizes.earlierBytes);
+  if (isSet(state)) stateLayout.write(out.u8(0), state);
 }
 
 export function readCompactionState(from: ByteReader): CompactionState {
   if (from.peek() !== 0) return beforeCompaction;
   from.skip(1);
-  const horizon = from.varint();
-  const shortKeyFloor = { index: from.varint(), lamport: from.varint() };
-  const cause = from.oneOf(causes);
-  const horizonHold = cause && { cause, node: from.u16() };
-  const checkpointSizes = from.bool() ? { checkpointBytes: from.varint(), earlierBytes: from.varint() } : null;
-  const state = { horizon, shortKeyFloor, horizonHold, checkpointSizes };
+  const state = stateLayout.read(from);
   if (!isSet(state)) from.fail();
   return state;
 }

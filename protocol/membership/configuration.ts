@@ -16,7 +16,7 @@
  *   | in format 10, the state of compaction (compactionState.ts) | the archive, if there is one (archive/state.ts)
  */
 
-import { type ArchiveState, type IdGap, readArchiveState, type Start, writeArchiveState } from '../archive/state.ts';
+import { type ArchiveState, archiveLayout, type IdGap, type Start } from '../archive/state.ts';
 import type { LogPlace } from '../dedup/keyedWrites.ts';
 import { type Index, isNodeId, type Lamport, type NodeId, reachedByMajority } from '../epoch.ts';
 import { ByteReader, ByteWriter } from '../formats/bytes.ts';
@@ -232,7 +232,7 @@ export function encodeConfiguration(configuration: Configuration): Buffer {
   if (configuration.hasExtent) for (const value of numbersOf(configuration)) out.f64(value);
   if (configuration.hasTableOrArchive) out.f64(configuration.tableFrom).f64(configuration.startLamport);
   if (configuration.tableFrom > 0) writeCompactionState(out, configuration);
-  if (configuration.archive) writeArchiveState(out, configuration.archive);
+  if (configuration.archive) archiveLayout.write(out, configuration.archive);
   return out.finish();
 }
 
@@ -255,7 +255,7 @@ export function readConfiguration(reader: ByteReader): Configuration {
   const extent = reader.left > 0 ? readExtent(reader) : whole;
   const streams = reader.left > 0 ? { tableFrom: reader.integer(), startLamport: reader.integer() } : null;
   const compaction = streams?.tableFrom && format >= compactionVersion ? readCompactionState(reader) : null;
-  const archive = reader.left > 0 ? readArchiveState(reader) : null;
+  const archive = reader.left > 0 ? archiveLayout.read(reader) : null;
   if (streams?.tableFrom === 0 && !archive) reader.fail();
   const configuration = new Configuration({
     format,

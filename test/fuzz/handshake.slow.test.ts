@@ -1,17 +1,18 @@
 /** Fuzzes both ends of the peer handshake over a real socket. No connection is accepted without the secret. */
+
 import * as fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { WebSocket } from 'ws';
+import { decode, encode } from '../../protocol/formats/layouts.ts';
 import {
   answerChallenge,
-  decodeAnswer,
-  encodeAnswer,
-  encodeChallenge,
-  encodeWelcome,
+  answerLayout,
+  challengeLayout,
   peerVersion,
   proofOf,
   verifyAnswer,
+  welcomeLayout,
 } from '../../transport/handshake.ts';
 import {
   addressOf,
@@ -163,22 +164,22 @@ Dialler(
 );
 
 async function play(socket: WebSocket, trick: Trick, heard: readonly Buffer[]): Promise<void> {
-  const challenge = encodeChallenge({ version: peerVersion, listener: 1, nonce });
+  const challenge = encode(challengeLayout, { version: peerVersion, listener: 1, nonce });
   if (socket.readyState !== socket.OPEN) return;
   switch (trick.kind) {
     case 'challenge':
       return socket.send(challenge);
     case 'otherId':
-      return socket.send(encodeChallenge({ version: peerVersion, listener: 3, nonce }));
+      return socket.send(encode(challengeLayout, { version: peerVersion, listener: 3, nonce }));
     case 'otherVersion':
-      return socket.send(encodeChallenge({ version: peerVersion + 1, listener: 1, nonce }));
+      return socket.send(encode(challengeLayout, { version: peerVersion + 1, listener: 1, nonce }));
     case 'reflect': {
-      const answer = heard[0] ? decodeAnswer(heard[0]) : 'malformed';
-      return socket.send(answer === 'malformed' ? 'text' : encodeWelcome(answer));
+      const answer = heard[0] ? decode(answerLayout, heard[0]) : 'malformed';
+      return socket.send(answer === 'malformed' ? 'text' : encode(welcomeLayout, answer));
     }
     case 'guess': {
       const greeting = { version: peerVersion, dialler: 2, listener: 1, diallerNonce: nonce, listenerNonce: nonce };
-      return socket.send(encodeWelcome({ proof: proofOf('guess', 'listener', greeting) }));
+      return socket.send(encode(welcomeLayout, { proof: proofOf('guess', 'listener', greeting) }));
     }
     case 'changed':
       return socket.send(damaged(challenge, trick.damages));
@@ -217,7 +218,7 @@ Verdicts('accept the one correct answer to the challenge, and no other bytes', a
       const { dialler, listener, mine, theirs, theirSecret } = drawn;
       const covered = { version: peerVersion, dialler, listener, diallerNonce: theirs, listenerNonce: mine };
       const proof = proofOf(theirSecret, 'dialler', covered);
-      const honest = encodeAnswer({ version: peerVersion, dialler, listener, nonce: theirs, proof });
+      const honest = encode(answerLayout, { version: peerVersion, dialler, listener, nonce: theirs, proof });
       const answer = damaged(honest, what);
       const verdict = verifyAnswer({ id: 1, secret, nonce: mine }, (peer) => peer <= 3, answer);
       const isRight = answer.equals(honest) && listener === 1 && dialler !== 1 && theirSecret === secret;

@@ -11,7 +11,7 @@ import { maxTextBytes } from '../../database/schema/limits.ts';
 import { type Operation, operationCodec, refusalReasons } from '../../database/schema/operations.ts';
 import { atTailOf, streamPacking } from '../../database/schema/packing.ts';
 import { noMessage, type StreamRequest } from '../../database/schema/requests.ts';
-import { uncut, writeProducerRow } from '../../database/schema/rows.ts';
+import { producerRowLayout, uncut } from '../../database/schema/rows.ts';
 import type { Step } from '../../database/schema/steps.ts';
 import { type Batch, encodeBatch } from '../../protocol/formats/batch.ts';
 import { ByteWriter, writeList } from '../../protocol/formats/bytes.ts';
@@ -190,7 +190,7 @@ const packed = list(fc.tuple(stream, producers)).map((all) => {
   for (const [each, its] of all) {
     const encoded = new ByteWriter();
     streamPacking.write(encoded, each);
-    writeList(out.bytes(encoded.finish()), its, writeProducerRow);
+    writeList(out.bytes(encoded.finish()), its, producerRowLayout.write);
   }
   return out.finish();
 });

@@ -1,13 +1,10 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { decode, encode, type Layout } from '../../protocol/formats/layouts.ts';
 import {
   answerChallenge,
-  decodeAnswer,
-  decodeChallenge,
-  decodeWelcome,
-  encodeAnswer,
-  encodeChallenge,
-  encodeWelcome,
+  answerLayout,
+  challengeLayout,
   type HandshakeTranscript,
   nonceBytes,
   nonceOf,
@@ -16,6 +13,7 @@ import {
   type Self,
   verifyAnswer,
   verifyWelcome,
+  welcomeLayout,
 } from '../../transport/handshake.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
 
@@ -28,7 +26,7 @@ const aListener = (changes: Partial<Self> = {}): Self => ({ id: 1, secret, nonce
 const isPeer = (id: number): boolean => id <= 3;
 
 const challengeOf = (listener: Self): Buffer =>
-  encodeChallenge({ version: peerVersion, listener: listener.id, nonce: listener.nonce });
+  encode(challengeLayout, { version: peerVersion, listener: listener.id, nonce: listener.nonce });
 
 function answerOf(
   dialler: Self,
@@ -68,7 +66,7 @@ Handshake('refuses a dialler with another secret', () => {
 Handshake('refuses a listener with another secret', () => {
   const { transcript } = answerOf(aDialler(), aListener());
   const proof = proofOf('guess', 'listener', transcript);
-  assert.is(refusalOf(verifyWelcome(aDialler(), transcript, encodeWelcome({ proof }))), 'wrong cluster secret');
+  assert.is(refusalOf(verifyWelcome(aDialler(), transcript, encode(welcomeLayout, { proof }))), 'wrong cluster secret');
 });
 
 Handshake('refuses an answer replayed from another handshake', () => {
@@ -86,9 +84,9 @@ Handshake('refuses a welcome replayed from another handshake', () => {
 
 Handshake("refuses a dialler's own proof sent back as the welcome", () => {
   const { answer, transcript } = answerOf(aDialler(), aListener());
-  const decoded = decodeAnswer(answer);
+  const decoded = decode(answerLayout, answer);
   assert.ok(decoded !== 'malformed');
-  assert.is(refusalOf(verifyWelcome(aDialler(), transcript, encodeWelcome(decoded))), 'wrong cluster secret');
+  assert.is(refusalOf(verifyWelcome(aDialler(), transcript, encode(welcomeLayout, decoded))), 'wrong cluster secret');
 });
 
 Handshake('covers every field: a proof is valid for only one role, one pair of ids and one pair of nonces', () => {
@@ -116,9 +114,9 @@ Handshake('covers every field: a proof is valid for only one role, one pair of i
 
 Handshake("does not accept one node's proof for another node's id", () => {
   const { answer } = answerOf(aDialler(), aListener());
-  const decoded = decodeAnswer(answer);
+  const decoded = decode(answerLayout, answer);
   assert.ok(decoded !== 'malformed');
-  const forged = encodeAnswer({ ...decoded, dialler: 3 });
+  const forged = encode(answerLayout, { ...decoded, dialler: 3 });
   assert.is(refusalOf(verifyAnswer(aListener(), isPeer, forged)), 'wrong cluster secret');
 });
 
@@ -138,7 +136,7 @@ Handshake('gives a readable reason for a wrong address and a different version (
   const { answer: elsewhere } = answerOf(aDialler(), aListener({ id: 3 }));
   assert.is(refusalOf(verifyAnswer(aListener(), isPeer, elsewhere)), 'this is node 1, not 3');
   for (const version of [0, 1, 5, peerVersion + 1]) {
-    const challenge = encodeChallenge({ version, listener: 1, nonce: nonce(1) });
+    const challenge = encode(challengeLayout, { version, listener: 1, nonce: nonce(1) });
     assert.match(
       refusalOf(answerChallenge(aDialler(), 1, challenge)),
       `version ${version}, this node speaks 6: stop all nodes`,
@@ -161,25 +159,30 @@ Handshake("reports the id that a refused caller claimed, but only if it is a pee
 
 Handshake('never sends the secret', () => {
   const { answer, transcript } = answerOf(aDialler(), aListener());
-  const welcome = encodeWelcome({ proof: proofOf(secret, 'listener', transcript) });
+  const welcome = encode(welcomeLayout, { proof: proofOf(secret, 'listener', transcript) });
   for (const sent of [challengeOf(aListener()), answer, welcome]) assert.not.ok(sent.includes(secret));
 });
 
 Handshake('treats truncated, oversized and wrong-kind frames as malformed, and never throws on noise', () => {
   const { answer, transcript } = answerOf(aDialler(), aListener());
-  const good = [challengeOf(aListener()), answer, encodeWelcome({ proof: proofOf(secret, 'listener', transcript) })];
-  const decoders = [decodeChallenge, decodeAnswer, decodeWelcome];
-  for (const [n, decode] of decoders.entries()) {
+  const good = [
+    challengeOf(aListener()),
+    answer,
+    encode(welcomeLayout, { proof: proofOf(secret, 'listener', transcript) }),
+  ];
+  const layouts: readonly Layout<unknown>[] = [challengeLayout, answerLayout, welcomeLayout];
+  for (const [n, layout] of layouts.entries()) {
     for (const [m, bytes] of good.entries()) {
-      if (n === m) assert.is.not(decode(bytes), 'malformed');
-      else assert.is(decode(bytes), 'malformed');
-      assert.is(decode(Buffer.concat([bytes, Buffer.alloc(1)])), 'malformed');
-      for (let length = 0; length < bytes.length; length++) assert.is(decode(bytes.subarray(0, length)), 'malformed');
+      if (n === m) assert.is.not(decode(layout, bytes), 'malformed');
+      else assert.is(decode(layout, bytes), 'malformed');
+      assert.is(decode(layout, Buffer.concat([bytes, Buffer.alloc(1)])), 'malformed');
+      for (let length = 0; length < bytes.length; length++)
+        assert.is(decode(layout, bytes.subarray(0, length)), 'malformed');
     }
     const random = new SeededRandom(n);
     for (let round = 0; round < 500; round++) {
       const noise = Buffer.from(Array.from({ length: random.int(200) }, () => random.int(256)));
-      assert.not.throws(() => decode(noise));
+      assert.not.throws(() => decode(layout, noise));
     }
   }
 });

@@ -1,4 +1,5 @@
 /** How peers connect and authenticate over WebSockets, and how unauthenticated callers are handled. */
+
 import { once } from 'node:events';
 import { request } from 'node:http';
 import { connect, type Socket, type TcpNetConnectOpts } from 'node:net';
@@ -7,13 +8,13 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { WebSocket } from 'ws';
 import type { NodeId } from '../../protocol/epoch.ts';
+import { decode, encode } from '../../protocol/formats/layouts.ts';
 import {
   answerChallenge,
-  decodeAnswer,
-  encodeAnswer,
-  encodeChallenge,
-  encodeWelcome,
+  answerLayout,
+  challengeLayout,
   peerVersion,
+  welcomeLayout,
 } from '../../transport/handshake.ts';
 import type { RefusedHandshake } from '../../transport/refusals.ts';
 import { type PeerAddress, WebSocketLinks } from '../../transport/webSocketLinks.ts';
@@ -54,8 +55,8 @@ it('reports a wrong secret on both sides, rate-limited at the listener, until th
 
 it('does not fall for a listener that does not know the secret', async (town) => {
   await town.impostor((socket) => {
-    socket.send(encodeChallenge({ version: peerVersion, listener: 1, nonce }));
-    socket.on('message', () => socket.send(encodeWelcome({ proof: Buffer.alloc(32) })));
+    socket.send(encode(challengeLayout, { version: peerVersion, listener: 1, nonce }));
+    socket.on('message', () => socket.send(encode(welcomeLayout, { proof: Buffer.alloc(32) })));
   });
   const two = await town.node(2);
   two.dial(1);
@@ -65,10 +66,10 @@ it('does not fall for a listener that does not know the secret', async (town) =>
 
 it("does not fall for its own proof reflected as the listener's", async (town) => {
   await town.impostor((socket) => {
-    socket.send(encodeChallenge({ version: peerVersion, listener: 1, nonce }));
+    socket.send(encode(challengeLayout, { version: peerVersion, listener: 1, nonce }));
     socket.on('message', (bytes) => {
-      const answer = decodeAnswer(bytes as Buffer);
-      if (answer !== 'malformed') socket.send(encodeWelcome(answer));
+      const answer = decode(answerLayout, bytes as Buffer);
+      if (answer !== 'malformed') socket.send(encode(welcomeLayout, answer));
     });
   });
   const two = await town.node(2);
@@ -105,7 +106,7 @@ it('refuses its own id, a different version and garbage, each with a readable re
     };
   assert.is(await refusal(as(2)), 'two nodes have the id 2');
   assert.is(await refusal(() => Buffer.from('hello')), 'malformed answer');
-  const newer = encodeAnswer({ version: 7, dialler: 3, listener: 2, nonce, proof: Buffer.alloc(32) });
+  const newer = encode(answerLayout, { version: 7, dialler: 3, listener: 2, nonce, proof: Buffer.alloc(32) });
   assert.match((await refusal(() => newer)) ?? '', /version 7, this node speaks 6/);
   assert.equal(two.connections, []);
 });

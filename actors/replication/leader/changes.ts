@@ -12,7 +12,7 @@
 
 import { type TrimTarget, withGaps } from '../../../protocol/archive/state.ts';
 import type { Epoch, Index, Lamport, NodeId } from '../../../protocol/epoch.ts';
-import type { AdminReply } from '../../../protocol/formats/frames.ts';
+import type { OrderAnswer } from '../../../protocol/formats/frames.ts';
 import { floorFormat, formatOfFirstOffset } from '../../../protocol/formats/logFormats.ts';
 import {
   type Candidate,
@@ -187,7 +187,7 @@ export class Changes {
     if (this.#waiting?.ask !== ask) this.#waiting = { ask, until: now + archiveWaitMs };
     return this.#core.archiveRandom !== undefined && now < this.#waiting.until;
   }
-  get #notArchived(): Extract<AdminReply['answer'], { kind: 'refused' }> {
+  get #notArchived(): Extract<OrderAnswer, { kind: 'refused' }> {
     const reason = this.#core.archiveRandom
       ? 'the archive does not have these messages yet: see how far it is behind with "distributed-log status"'
       : 'the log is archived, but the leader has no ARCHIVE_URL: give it one, or run "distributed-log archive off"';
@@ -247,7 +247,7 @@ export class Changes {
     this.#unconfirmed.length = 0;
   }
 
-  #answer({ peer, nonce }: Ask, answer: AdminReply['answer']): void {
+  #answer({ peer, nonce }: Ask, answer: OrderAnswer): void {
     const { self, scope } = this.#core;
     if (peer === self) tell(scope, 'council', { type: 'order.answered', nonce, answer });
     else this.#core.send(peer, { kind: 'told', nonce, answer });

@@ -11,7 +11,7 @@
 
 import type { Epoch, Index, NodeId } from '../../../protocol/epoch.ts';
 import { type Batch, compactedAfter } from '../../../protocol/formats/batch.ts';
-import type { Ack, Reject } from '../../../protocol/formats/frames.ts';
+import type { Ack, FrameOf } from '../../../protocol/formats/frames.ts';
 import type { Voter } from '../../../protocol/membership/configuration.ts';
 import { Progress, windowBytes } from '../../../protocol/progress.ts';
 import { tell } from '../../runtime/system.ts';
@@ -277,7 +277,7 @@ export class Followers {
     return true;
   }
 
-  rejected(peer: NodeId, { hint }: Reject): void {
+  rejected(peer: NodeId, { hint }: FrameOf<'reject'>): void {
     const { log, clock } = this.#core;
     const common = log.holds(hint) ? hint : log.hintBelow(hint);
     if (this.#progress.get(peer)?.rejected(common.index, clock.now())) this.feed(peer);

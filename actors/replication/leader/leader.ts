@@ -19,7 +19,7 @@ import { type Batch, type BatchType, encodeBatch } from '../../../protocol/forma
 import {
   type ForwardedWrite,
   type ForwardResult,
-  type ReadIndex,
+  type FrameOf,
   readersNonce,
 } from '../../../protocol/formats/frames.ts';
 import { type EncodedWrite, partsOfRun } from '../../../protocol/formats/write.ts';
@@ -458,7 +458,7 @@ export class Leader {
   // ------------------------------------------------------------------------------------------------- reading
 
   /** Handles a read index request, which requires a committed barrier (R6). The reader is to find the log raised, too (R40). */
-  readIndex(peer: NodeId, { nonce, epoch }: Pick<ReadIndex, 'nonce' | 'epoch'>): void {
+  readIndex(peer: NodeId, { nonce, epoch }: Pick<FrameOf<'readIndex'>, 'nonce' | 'epoch'>): void {
     this.followers.hasReaders(peer);
     if (nonce === readersNonce) return;
     if (this.established && !this.changes.isRaising) this.reads.ask(peer, nonce, epoch);

@@ -9,12 +9,13 @@
  *   change places, or come from another image.
  * - The name is like that of an index file, with more digits.
  */
+
 import { crc32 } from 'node:zlib';
-import type { BatchName } from '../../../database/table/committed.ts';
 import { decodeImage, imageLayout } from '../../../database/table/image.ts';
 import type { TableImage } from '../../../database/table/table.ts';
 import type { Index } from '../../../protocol/epoch.ts';
 import { ByteReader, ByteWriter } from '../../../protocol/formats/bytes.ts';
+import { decode, encode, struct, text, u32, type ValueOf, varint } from '../../../protocol/formats/layouts.ts';
 import { type Task, wait } from '../../../protocol/task.ts';
 import type { Disk, DiskFile, DiskOutcome } from '../../ports.ts';
 
@@ -27,21 +28,20 @@ export const imageHeaderBytes = 512;
 export const blockHeaderBytes = 8;
 
 /** The process that vouches for an image: the one that wrote it, or the last one that started from it. */
-export interface Owner {
-  readonly clusterId: string;
-  readonly incarnation: string;
-  readonly boot: number;
-}
-export interface ImageHeader extends Owner {
+export type Owner = Pick<ImageHeader, 'clusterId' | 'incarnation' | 'boot'>;
+
+const headerLayout = struct({
+  clusterId: text(),
+  incarnation: text(),
+  boot: varint,
   /** The last batch that the table has applied. It was committed. */
-  readonly batch: BatchName;
-  readonly bytesSinceCheckpoint: number;
-}
+  batch: struct({ epoch: varint, index: varint, crc: u32 }),
+  bytesSinceCheckpoint: varint,
+});
+export type ImageHeader = ValueOf<typeof headerLayout>;
 
 function encodeHeader(header: ImageHeader): Buffer {
-  const { clusterId, incarnation, boot, batch, bytesSinceCheckpoint } = header;
-  const out = new ByteWriter().text(clusterId).text(incarnation).varint(boot);
-  const fields = out.varint(batch.epoch).varint(batch.index).u32(batch.crc).varint(bytesSinceCheckpoint).finish();
+  const fields = encode(headerLayout, header);
   return new ByteWriter()
     .u32(magic + imageLayout)
     .u32(crc32(fields))
@@ -54,15 +54,8 @@ function decodeHeader(bytes: Buffer): ImageHeader | null {
   if (frame.u32() !== magic + imageLayout) return null;
   const crc = frame.u32();
   const fields = frame.raw(frame.u32());
-  const from = new ByteReader(fields);
-  const header = {
-    clusterId: from.text(),
-    incarnation: from.text(),
-    boot: from.varint(),
-    batch: { epoch: from.varint(), index: from.varint(), crc: from.u32() },
-    bytesSinceCheckpoint: from.varint(),
-  };
-  return from.done && crc32(fields) === crc ? header : null;
+  const header = decode(headerLayout, fields);
+  return header !== 'malformed' && crc32(fields) === crc ? header : null;
 }
 
 /** An open image file. It reports a disk error like damage, because the node can do without the file. */

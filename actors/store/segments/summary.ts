@@ -11,74 +11,92 @@
  *   and does not depend on earlier segments.
  * - Keys are stored as the key table's digests. `floor` is the table's floor at the time when the summary was made.
  */
+
 import { crc32 } from 'node:zlib';
-import type { LogPlace } from '../../../protocol/dedup/keyedWrites.ts';
-import type { Index, Lamport } from '../../../protocol/epoch.ts';
+import { logPlace } from '../../../protocol/dedup/keyedWrites.ts';
 import { type Batch, decodeBatch } from '../../../protocol/formats/batch.ts';
-import { ByteReader, ByteWriter, owned } from '../../../protocol/formats/bytes.ts';
-import type { EpochRun } from '../../../protocol/logicalLog.ts';
+import { ByteWriter, owned } from '../../../protocol/formats/bytes.ts';
+import {
+  bool,
+  decode,
+  encode,
+  type Layout,
+  list,
+  struct,
+  trailing,
+  u32,
+  type ValueOf,
+  varint,
+} from '../../../protocol/formats/layouts.ts';
 
 /** Changes whenever the summary format changes. */
 const magic = 0xd15c_5a01;
 export const summaryHeaderBytes = 16;
 
-export interface Summary {
-  readonly bounds: Bounds;
-  /** The offset at which the segment's frames end. */
-  readonly end: number;
-  /** The highest index that a record in the segment declares as trimmed, or 0 if there is none. */
-  readonly droppedTo: Index;
-  /** The Lamport time of the segment's newest message, or 0 if there is none. */
-  readonly messageLamport: Lamport;
-  readonly runs: readonly EpochRun[];
-  readonly configurations: readonly Batch[];
-  /** The segment's sparse index. */
-  readonly marks: Float64Array;
-  /** Pairs of from and to offsets. */
-  readonly jumps: readonly number[];
-  readonly floor: LogPlace;
-  readonly keysBytes: number;
-  readonly keyMarks: number;
-  /** Whether the segment holds a key checkpoint. If so, its keys are always read, because they include the key table's state. */
-  readonly tellsKeys: boolean;
-  /** The Lamport time of the segment's first `streams` or compacted batch, or 0 if it has none. */
-  readonly streamsFrom: Lamport;
-  /** The highest `asOf` of its compacted batches, or 0 if it has none (R135). */
-  readonly asOf: Index;
-}
-export interface Bounds {
+const boundsLayout = struct({
   /** The checksums of this segment's header and of the next segment's header. */
-  readonly header: number;
-  readonly next: number;
+  header: u32,
+  next: u32,
   /** The fingerprint of the key table's seed and size. */
-  readonly stamp: number;
-}
-export const sameBounds = (a: Bounds, b: Bounds): boolean =>
-  a.header === b.header && a.next === b.next && a.stamp === b.stamp;
+  stamp: u32,
+});
+export type Bounds = ValueOf<typeof boundsLayout>;
+
+const batchLayout: Layout<Batch> = {
+  write: (out, { bytes }) => out.bytes(bytes),
+  read(from) {
+    const batch = decodeBatch(owned(from.bytes()));
+    if (batch === 'malformed') from.fail();
+    return batch as Batch;
+  },
+};
 
 const markColumns = 3;
 
+/** Each column of the sparse index increases, so the differences are small. */
+const marksLayout: Layout<Float64Array> = {
+  write(out, marks) {
+    out.varint(marks.length);
+    for (const [i, value] of marks.entries()) out.varint(value - (marks[i - markColumns] ?? 0));
+  },
+  read(from) {
+    const marks = new Float64Array(from.varint());
+    for (let i = 0; i < marks.length; i++) marks[i] = from.varint() + (marks[i - markColumns] ?? 0);
+    return marks;
+  },
+};
+
+const summaryLayout = struct({
+  bounds: boundsLayout,
+  /** The offset at which the segment's frames end. */
+  end: varint,
+  /** The highest index that a record in the segment declares as trimmed, or 0 if there is none. */
+  droppedTo: varint,
+  /** The Lamport time of the segment's newest message, or 0 if there is none. */
+  messageLamport: varint,
+  runs: list(struct({ epoch: varint, firstIndex: varint })),
+  configurations: list(batchLayout),
+  /** Pairs of from and to offsets. */
+  jumps: list(varint),
+  /** The segment's sparse index. */
+  marks: marksLayout,
+  floor: logPlace,
+  keysBytes: varint,
+  keyMarks: varint,
+  /** Whether the segment holds a key checkpoint. If so, its keys are always read, because they include the key table's state. */
+  tellsKeys: bool,
+  /** The Lamport time of the segment's first `streams` or compacted batch, or 0 if it has none. */
+  streamsFrom: trailing(varint, 0),
+  /** The highest `asOf` of its compacted batches, or 0 if it has none (R135). */
+  asOf: trailing(varint, 0),
+});
+export type Summary = ValueOf<typeof summaryLayout>;
+
+export const sameBounds = (a: Bounds, b: Bounds): boolean =>
+  a.header === b.header && a.next === b.next && a.stamp === b.stamp;
+
 export function encodeSummary(summary: Omit<Summary, 'keysBytes'>, keys: Buffer): Buffer {
-  const { bounds, end, droppedTo, messageLamport, runs, configurations, marks, jumps, floor, keyMarks, tellsKeys } =
-    summary;
-  const head = new ByteWriter(8192);
-  head.u32(bounds.header).u32(bounds.next).u32(bounds.stamp);
-  head.varint(end).varint(droppedTo).varint(messageLamport);
-  head.varint(runs.length);
-  for (const { epoch, firstIndex } of runs) head.varint(epoch).varint(firstIndex);
-  head.varint(configurations.length);
-  for (const { bytes } of configurations) head.bytes(bytes);
-  head.varint(jumps.length);
-  for (const offset of jumps) head.varint(offset);
-  head.varint(marks.length);
-  // Delta-encode the sparse index. Each column increases, so the differences are small.
-  marks.forEach((value, i) => {
-    head.varint(value - (marks[i - markColumns] ?? 0));
-  });
-  head.varint(floor.index).varint(floor.lamport).varint(keys.length).varint(keyMarks).bool(tellsKeys);
-  if (summary.streamsFrom > 0) head.varint(summary.streamsFrom);
-  if (summary.asOf > 0) head.varint(summary.asOf);
-  const body = head.finish();
+  const body = encode(summaryLayout, { ...summary, keysBytes: keys.length });
   const sums = new ByteWriter(summaryHeaderBytes);
   sums.u32(magic).u32(crc32(body)).u32(body.length).u32(crc32(keys));
   return Buffer.concat([sums.finish(), body, keys]);
@@ -91,22 +109,7 @@ export const headBytesOf = (bytes: Buffer): number =>
 export function decodeSummary(bytes: Buffer): Summary | 'malformed' {
   const head = bytes.subarray(summaryHeaderBytes, summaryHeaderBytes + headBytesOf(bytes));
   if (head.length === 0 || crc32(head) !== bytes.readUInt32BE(4)) return 'malformed';
-  const reader = new ByteReader(head);
-  const list = <T>(read: () => T): T[] => Array.from({ length: reader.varint() }, read);
-  const bounds = { header: reader.u32(), next: reader.u32(), stamp: reader.u32() };
-  const [end, droppedTo, messageLamport] = [reader.varint(), reader.varint(), reader.varint()];
-  const runs = list(() => ({ epoch: reader.varint(), firstIndex: reader.varint() }));
-  const configurations = list(() => decodeBatch(owned(reader.bytes())));
-  const jumps = list(() => reader.varint());
-  const marks = new Float64Array(reader.varint());
-  for (let i = 0; i < marks.length; i++) marks[i] = reader.varint() + (marks[i - markColumns] ?? 0);
-  const floor = { index: reader.varint(), lamport: reader.varint() };
-  const [keysBytes, keyMarks, tellsKeys] = [reader.varint(), reader.varint(), reader.bool()];
-  const streamsFrom = reader.left > 0 ? reader.varint() : 0;
-  const asOf = reader.left > 0 ? reader.varint() : 0;
-  if (!reader.done || configurations.includes('malformed')) return 'malformed';
-  const found = { bounds, end, droppedTo, messageLamport, runs, jumps, marks, floor, keysBytes, keyMarks, tellsKeys };
-  return { ...found, streamsFrom, asOf, configurations: configurations as Batch[] };
+  return decode(summaryLayout, head);
 }
 
 // ------------------------------------------------------------------------------------------------------------ keys

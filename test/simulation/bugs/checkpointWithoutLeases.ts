@@ -2,7 +2,7 @@
 
 import type { CheckpointOperation } from '../../../database/schema/operations.ts';
 import { packedIn, streamPacking } from '../../../database/schema/packing.ts';
-import { writeProducerRow } from '../../../database/schema/rows.ts';
+import { producerRowLayout } from '../../../database/schema/rows.ts';
 import * as real from '../../../database/table/checkpoint.ts';
 import { ByteWriter, writeList } from '../../../protocol/formats/bytes.ts';
 
@@ -15,7 +15,7 @@ export class Checkpoint extends real.Checkpoint {
     for (const { decode, producers } of packedIn(part.packed)) {
       const [{ row, positions }, encoded] = [decode(), new ByteWriter()];
       streamPacking.write(encoded, { row, positions: positions.map((position) => ({ ...position, lease: null })) });
-      writeList(packed.bytes(encoded.finish()), producers, writeProducerRow);
+      writeList(packed.bytes(encoded.finish()), producers, producerRowLayout.write);
     }
     return { ...part, packed: packed.finish() };
   }

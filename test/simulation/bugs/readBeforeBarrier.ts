@@ -5,12 +5,12 @@
 
 import * as real from '../../../actors/replication/leader/leader.ts';
 import type { NodeId } from '../../../protocol/epoch.ts';
-import type { ReadIndex } from '../../../protocol/formats/frames.ts';
+import type { FrameOf } from '../../../protocol/formats/frames.ts';
 
 export * from '../../../actors/replication/leader/leader.ts';
 
 export class Leader extends real.Leader {
-  override readIndex(peer: NodeId, question: Pick<ReadIndex, 'nonce' | 'epoch'>): void {
+  override readIndex(peer: NodeId, question: Pick<FrameOf<'readIndex'>, 'nonce' | 'epoch'>): void {
     const { established } = this;
     this.established = true;
     super.readIndex(peer, question);
