@@ -18,11 +18,11 @@ COPY . .
 RUN node scripts/build/main.ts dashboard programs \
   && mkdir bin && cp scripts/command.mjs bin/distributed-log && cp scripts/nodeVersion.mjs bin/
 
-# A node has no use for the packages' TypeScript, source maps, changelogs, and builds for browsers and for development.
+# A node has no use for the packages' TypeScript, source maps, manuals, changelogs, and builds for browsers and for development.
 FROM packages AS production
 RUN --mount=type=secret,id=npmrc,target=/root/.npmrc npm ci --omit=dev \
-  && find node_modules -type f \( -name '*.ts' -o -name '*.d.*ts' -o -name '*.map' -o -iname history.md -o -iname 'change*.md' \
-    -o -name '*.umd.min.js' -o -name '*.esm.js' -o -name '*.development.*' \) -delete \
+  && find node_modules -type f \( -name '*.ts' -o -name '*.d.*ts' -o -name '*.map' -o -iname readme.md -o -iname history.md \
+    -o -iname 'change*.md' -o -name '*.umd.min.js' -o -name '*.esm.js' -o -name '*.development.*' \) -delete \
   && mkdir /empty
 
 FROM ${BASE_IMAGE}

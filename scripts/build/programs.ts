@@ -43,6 +43,9 @@ const escaped = (character: string): string => `\\u{${character.codePointAt(0)?.
 const withAsciiComments = (code: string): string =>
   code.replace(/^ *(?:\/\/|\/?\*).*/gm, (comment) => comment.replace(/\P{ASCII}/gu, escaped));
 
+/** esbuild keeps the doc comments of members, which a running program has no use for. It marks licences with `/*!` instead. */
+const withoutDocComments = (code: string): string => code.replace(/^ +\/\*\*(?:[^*]|\*(?!\/))*\*\/\n/gm, '');
+
 /** Resolves with the files that the bundle contains. */
 async function bundle(source: string, options: BuildOptions): Promise<string[]> {
   const { metafile, outputFiles } = await build({
@@ -57,7 +60,7 @@ async function bundle(source: string, options: BuildOptions): Promise<string[]> 
     metafile: true,
     logLevel: 'warning',
   });
-  for (const { path, text } of outputFiles) await writeOutput(path, withAsciiComments(text));
+  for (const { path, text } of outputFiles) await writeOutput(path, withAsciiComments(withoutDocComments(text)));
   return Object.keys(metafile.inputs);
 }
 
