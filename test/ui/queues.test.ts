@@ -5,7 +5,7 @@ import { kindOfError } from '../../database/schema/errorKinds.ts';
 import { queueLink } from '../../ui/consumers/kinds.ts';
 import { filterIn, listLink, placeIn } from '../../ui/queues/address.ts';
 import { firstFailingStep, groupFailures } from '../../ui/queues/failures.ts';
-import { cut, idOf, listingsFor, reasonOf, reasonOfJob, type Standing } from '../../ui/queues/jobs.ts';
+import { cut, idOf, listingsFor, reasonOfJob, type ShownJob, type Standing } from '../../ui/queues/jobs.ts';
 import { hasEarlierFailures, triesOf } from '../../ui/queues/tries.ts';
 import { lastRunIdOf, ownerOf, runBodyOf, type Schedule, schedulesIn } from '../../ui/schedules/runs.ts';
 
@@ -24,20 +24,18 @@ const counts = {
   replaying: 0,
   paused_streams: 0,
 };
-function kindOf(group: Partial<Standing>, position: Partial<Standing['position']> = {}, earlier?: string): string {
+function kindOf(group: Partial<Standing>, job: Partial<ShownJob> = {}, position = {}): string {
   const own = { stream: 'jobs/q/1', lag: 1, worker: null, failures: 0, ...position };
   const standing = { group: 'q', streams: 'jobs/q/*', ...counts, ...group, position: own };
-  return reasonOf({ group: standing, seesGroup: true, earlier }).kind;
+  return reasonOfJob({ state: 'waiting', ...job }, { group: standing, seesGroup: true }).kind;
 }
 const stalled = (cause: 'unclaimed' | 'leased') => ({ stalled: { seconds: 31, oldest_seconds: 31, cause } });
-const retry = { retry_at: '2030-01-31T00:00:00Z' };
 
 Jobs('is said to have no worker only on evidence', () => {
   assert.equal([kindOf({}), kindOf(stalled('leased')), kindOf(stalled('unclaimed'))], ['turn', 'turn', 'noWorker']);
-  assert.is(reasonOf({ group: undefined, seesGroup: true }).kind, 'noGroup');
-  assert.is(reasonOf({ group: undefined, seesGroup: false }).kind, 'hidden');
-  assert.is(kindOf(stalled('unclaimed'), { waits_for: 'tenant_rate' }), 'limit');
-  assert.is(kindOf(stalled('unclaimed'), { lag: 0 }), 'passed');
+  assert.is(reasonOfJob({ state: 'waiting' }, { group: undefined, seesGroup: true }).kind, 'noGroup');
+  assert.is(reasonOfJob({ state: 'waiting' }, { group: undefined, seesGroup: false }).kind, 'hidden');
+  assert.is(kindOf(stalled('unclaimed'), { limit: 'tenant_rate' }), 'limit');
 });
 
 Jobs('is listed at an address that keeps any tenant', () => {
@@ -74,11 +72,6 @@ Jobs('has failed more often than its count says if it was retried by hand', () =
   );
 });
 
-Jobs('is said to be paused during its back-off', () => {
-  const group = { group: 'q', streams: 'jobs/q/*', ...counts, paused: true };
-  assert.is(reasonOfJob({ state: 'retrying', waits_for: 'pause' }, { group, seesGroup: true }).kind, 'queuePaused');
-});
-
 Jobs('is grouped with those whose errors differ only in an id or an address', () => {
   const counted = (...errors: string[]) =>
     errors.map((error) => ({ kind: kindOfError(error), error, id: error, count: 2 }));
@@ -113,15 +106,16 @@ Jobs('belongs to a run of failures that only a long gap ends', () => {
   assert.equal([firstFailingStep([1, 0, 0, 2, 0, 5, 0], 1), firstFailingStep([0, 0], 1)], [3, undefined]);
 });
 
-Jobs('runs on during a pause, which otherwise comes before all other reasons', () => {
-  assert.is(kindOf({ paused: true }, { worker: '' }), 'running');
-  assert.is(kindOf({ paused: true }, retry, 'first'), 'queuePaused');
-  assert.is(kindOf({}, { ...retry, paused: true }), 'streamPaused');
-  assert.is(kindOf({}, retry), 'backingOff');
+Jobs('runs on during a pause, which otherwise comes before its back-off', () => {
+  const paused = { state: 'retrying', waits_for: 'pause' } as const;
+  assert.is(kindOf({ paused: true }, { state: 'running' }), 'running');
+  assert.is(kindOf({ paused: true }, paused), 'queuePaused');
+  assert.is(kindOf({}, paused, { paused: true }), 'streamPaused');
+  assert.is(kindOf({}, { state: 'retrying' }), 'backingOff');
 });
 
-Jobs('does not take the lease or the back-off of an earlier job for its own', () => {
-  assert.equal([kindOf({}, { worker: 'w' }, 'first'), kindOf({}, retry, 'first')], ['sequence', 'sequence']);
+Jobs('does not take the lease of an earlier job for its own', () => {
+  assert.is(kindOf({}, { waits_for: 'sequence' }, { worker: 'w' }), 'sequence');
 });
 
 Jobs('has an address for any id, and only a well-formed text is an id', () => {

@@ -100,7 +100,7 @@ async function checkPages({ log, open }: QueuesWorld): Promise<void> {
 }
 
 test('say why each job has not run, who uses up the queue, and how a schedule has run', () => withQueues(checkPages));
-heavy(test)('read the state of a job from its streams while the nodes do not know it', () =>
+heavy(test)('lead to the group and the record while the nodes do not know the states of jobs', () =>
   withQueues(async ({ log, cluster, open }) => {
     const post = async (path: string, body: object): Promise<void> => {
       const headers = { Authorization: `Bearer ${owner}`, 'Content-Type': 'application/json' };
@@ -118,19 +118,17 @@ heavy(test)('read the state of a job from its streams while the nodes do not kno
     const page = await open(owner, '?lang=en#queues');
     await see(page, 'No worker has started on this queue');
     await page.getByRole('link', { name: 'mail', exact: true }).click();
-    await see(page, 'Replay');
-    assert.equal(await rowsIn(page, 'Dead'), [`dead/1 ${markup} Failed once Replay Discard`]);
-    for (const [place, text] of [
-      ['mail/second', 'The queue is paused.'],
-      ['mail/first', /Failed once.*the server is busy/],
-      ['mail/later', 'It is delayed until'],
-      ['mail/done', /Done.*Result.*<img src=x/s],
-      ['mail/dead%2F1', /Dead.*Replay.*<img src=x/s],
-      ['undeclared/1', 'No worker has started on this queue'],
-    ] as const) {
-      await goTo(page, `#queues/${place}`);
-      await page.locator('.job-state', { hasText: text }).waitFor();
-    }
+    await see(page, 'The queue is not ready.');
+    await page.getByRole('link', { name: 'Show its consumer group' }).click();
+    await see(page, 'the server is busy');
+    await page.getByRole('link', { name: 'Dead letters (1)' }).click();
+    await page.getByRole('row', { name: /Failed once.*Replay Discard/ }).waitFor();
+    await goTo(page, '#queues/undeclared/1');
+    await see(page, 'No worker has started on this queue');
+    await goTo(page, '#queues/mail/first');
+    await see(page, 'The queue is not ready.');
+    await page.getByRole('link', { name: 'Show all that is stored of it' }).click();
+    await see(page, '"sequence":"ann"');
     await goTo(page, '#overview');
     await page.locator('.banner a[href="#queues/undeclared"]').waitFor();
   }),

@@ -9,9 +9,9 @@ import { errorCode } from '../../protocol/unknown.ts';
 import { call, list } from '../api.ts';
 import type { ErrorCount } from './failures.ts';
 
-/** With these, the nodes do not know the states of a queue's jobs, and the pages fall back on its group (fromStreams/). */
+/** With these, the nodes do not know the states of a queue's jobs. */
 const codesWithoutStates = ['QUEUE_NOT_FOUND', 'QUEUE_NOT_READY'];
-export const lacksStates = (error: { readonly code?: string }): boolean => codesWithoutStates.includes(`${error.code}`);
+export const lacksStates = (error: unknown): boolean => codesWithoutStates.includes(errorCode(error));
 
 export type ListedJob = AnswerOf<typeof getJob>;
 
@@ -100,7 +100,7 @@ export async function findDeadIds(
   try {
     return (await pageOf(queue, { state: 'dead', idPrefix }, '', limit, signal)).jobs.map(({ id }) => id);
   } catch (error) {
-    if (lacksStates(error as object) || errorCode(error) === 'QUEUE_DELETING') return [];
+    if (lacksStates(error) || errorCode(error) === 'QUEUE_DELETING') return [];
     throw error;
   }
 }

@@ -18,10 +18,11 @@ import { isReadOnly } from '../mounted.ts';
 import { format } from '../preferences.ts';
 import { usePaced } from '../usePaced.ts';
 import { JobButtons, JobOperation } from './actions.tsx';
+import { lacksStates } from './calls.ts';
 import { cut } from './jobs.ts';
 import { viewOf } from './jobView.ts';
 import { JobOutput } from './output.tsx';
-import { failuresText, JobLink, ReasonText, spanOf, stateTones, Text, Value, words } from './parts.tsx';
+import { failuresText, JobLink, ReasonText, spanOf, stateTones, Text, Value, WithoutStates, words } from './parts.tsx';
 import type { JobView } from './reads.ts';
 import { StepReader } from './steps/reader.ts';
 import { SendEvent } from './steps/sendEvent.tsx';
@@ -59,7 +60,14 @@ export function Job({ queue, id }: Props) {
 
 function LiveJob(props: Props) {
   const w = words.value;
-  const read = usePaced<JobView>((signal, before) => viewOf(props.queue, props.id, signal, before), 1_000);
+  const read = usePaced((signal) => viewOf(props.queue, props.id, signal), 1_000);
+  if (lacksStates(read.error))
+    return (
+      <>
+        <WithoutStates queue={props.queue} error={read.error} />
+        <a href={linkTo(streamOf(props.queue, props.id))}>{w.openRecord}</a>
+      </>
+    );
   const view = read.value;
   return (
     <>
@@ -89,9 +97,7 @@ function KnownJob(props: ViewProps) {
   return (
     <>
       <State {...props} steps={read.value?.steps} />
-      {!view.isJoined && !view.hasOnlyLetter && may(`read=${streamOf(queue, id, 'output')}`) && (
-        <JobOutput queue={queue} id={id} />
-      )}
+      {!job.cleaned_up && may(`read=${streamOf(queue, id, 'output')}`) && <JobOutput queue={queue} id={id} />}
       {job.has_steps && !isReadable && (
         <p class="banner warn">{words.value.stepsNeedRight(oneLine(`read=${stream}`))}</p>
       )}
@@ -129,27 +135,21 @@ function Waits({ view, steps }: Pick<StateProps, 'view' | 'steps'>) {
 
 function State({ queue, id, view, steps }: StateProps) {
   const [w, f] = [words.value, format.value];
-  const { job, reason, group, stream = '', isJoined } = view;
+  const { job, reason, group, stream = '' } = view;
   const { letter, progress, failures = 0, error, parent } = job;
   const state = job.state as JobState;
-  const ofStream = { group: queue, isQueue: !isJoined, targets: [{ stream }] };
+  const ofStream = { group: queue, isQueue: true, targets: [{ stream }] };
   // Pausing a sequence or a schedule would also hold back its other jobs.
   const mayPause = reason && group?.position && !group.position.paused && !job.sequence && !job.schedule;
-  const isDiscarded = !isJoined && state === 'dead' && !letter;
+  const isDiscarded = state === 'dead' && !letter;
   const hasFailedChild = steps?.some((step) => step.call && step.state === 'failed' && !step.isFinal);
-  const ofLetter = isJoined && letter && { group: queue, about: oneLine(cut(id, 255)), targets: [{ letter }] };
   return (
     <section class="panel job-state" aria-label={w.state}>
       <div class="panel-head">
         <h3 class={stateTones[state]}>{w[`is_${state}`]}</h3>
-        {!isJoined && !isDiscarded && (
-          <JobButtons queue={queue} filter={{ state, id }} only={['run', 'retry', 'discard']} />
-        )}
-        {isJoined && reason?.kind === 'backingOff' && <Action action="retry" {...ofStream} />}
+        {!isDiscarded && <JobButtons queue={queue} filter={{ state, id }} only={['run', 'retry', 'discard']} />}
         {reason && group?.position?.paused && <Action action="resume" {...ofStream} />}
         {mayPause && <Action action="pause" {...ofStream} />}
-        {ofLetter && <Action action="replay" {...ofLetter} />}
-        {ofLetter && <Action action="discard" {...ofLetter} />}
         <Cancel queue={queue} id={id} view={view} />
       </div>
       {parent && (
@@ -237,7 +237,7 @@ function Cancel({ queue, id, view }: ViewProps) {
   );
 }
 
-function Facts({ queue, id, view: { job, hasOnlyLetter } }: ViewProps) {
+function Facts({ queue, id, view: { job } }: ViewProps) {
   const [w, f] = [words.value, format.value];
   const { value, headers, sequence, schedule, tenant, priority, cost, added_at } = job;
   const record = streamOf(queue, id);
@@ -261,7 +261,7 @@ function Facts({ queue, id, view: { job, hasOnlyLetter } }: ViewProps) {
         {fact(w.value, value !== undefined && <Value of={value} />)}
         {fact(w.headers, headers && <Value of={headers} />)}
       </dl>
-      {!hasOnlyLetter && <a href={linkTo(record)}>{w.openRecord}</a>}
+      {!job.cleaned_up && <a href={linkTo(record)}>{w.openRecord}</a>}
     </section>
   );
 }

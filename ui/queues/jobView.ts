@@ -2,26 +2,20 @@
 
 import { streamOf } from '../../database/schema/jobNames.ts';
 import { call } from '../api.ts';
-import { lacksStates } from './calls.ts';
-import { joinedViewOf } from './fromStreams/joinedView.ts';
 import { reasonOfJob, type ShownJob } from './jobs.ts';
 import { type JobView, nextJobIn, standingIn } from './reads.ts';
 import { seesGroupOf } from './streams.ts';
 
-export async function viewOf(queue: string, id: string, signal: AbortSignal, before?: JobView): Promise<JobView> {
+export async function viewOf(queue: string, id: string, signal: AbortSignal): Promise<JobView> {
   const input = { params: { name: queue }, query: { id, value: true }, signal };
-  const job: ShownJob | undefined = await call('GET /v1/queues/:name/job', input).catch((error) => {
+  const job: ShownJob = await call('GET /v1/queues/:name/job', input).catch((error) => {
     if (error.code === 'JOB_NOT_FOUND') return { state: 'unknown' } as const;
-    // A token for one job alone may lack a right that the route needs, and can still read the job's record.
-    if (lacksStates(error) || error.code === 'RIGHT_MISSING') return undefined;
     throw error;
   });
-  if (!job) return { ...(await joinedViewOf(queue, id, signal, before)), isJoined: true };
-  if (job.cleaned_up) return { job, hasOnlyLetter: true };
   if (!['waiting', 'running', 'retrying'].includes(job.state)) return { job };
   const stream = deliveringStreamOf(queue, id, job);
   const group = await standingIn(queue, stream, signal);
-  const head = job.waits_for === 'sequence' ? await nextJobIn(queue, stream, signal) : undefined;
+  const head = group && job.waits_for === 'sequence' ? await nextJobIn(group, stream, signal) : undefined;
   const earlier = head === id ? undefined : head;
   return { job, stream, group, reason: reasonOfJob(job, { group, seesGroup: seesGroupOf(queue), earlier }) };
 }

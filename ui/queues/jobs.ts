@@ -18,7 +18,7 @@ export type Standing = GroupJson;
 
 type Job = AnswerOf<typeof getJob>;
 
-/** A job as a node describes it, or as the dashboard puts it together from its streams (fromStreams/). Then its record may hold anything. */
+/** A job as a node describes it. Whoever may write to its streams can store anything as its tries and headers. */
 export interface ShownJob extends Partial<Omit<Job, 'state' | 'attempts' | 'headers'>> {
   readonly state: JobStatus['state'];
   readonly attempts?: readonly unknown[];
@@ -52,22 +52,8 @@ export function idOf(message: unknown): string | undefined {
   return typeof id === 'string' && /^\P{Cs}{1,255}$/u.test(id) ? id : undefined;
 }
 
-/** The jobs that are due, and are neither running nor backing off. */
-export const waitingCountOf = ({ lag, leased, backing_off }: GroupSummary): number =>
-  Math.max(0, lag - leased - backing_off);
-
 export type Reason =
-  | {
-      readonly kind:
-        | 'hidden'
-        | 'noGroup'
-        | 'passed'
-        | 'parked'
-        | 'queuePaused'
-        | 'streamPaused'
-        | 'tenantPaused'
-        | 'archive';
-    }
+  | { readonly kind: 'hidden' | 'noGroup' | 'queuePaused' | 'streamPaused' | 'tenantPaused' | 'archive' }
   | { readonly kind: 'running'; readonly worker: string; readonly leaseMs: number }
   | { readonly kind: 'sequence'; readonly earlier: string | undefined }
   | { readonly kind: 'backingOff'; readonly untilMs: number }
@@ -97,23 +83,6 @@ export function reasonOfJob(job: ShownJob, { group, seesGroup, earlier }: Eviden
 function findPause({ paused, position }: Standing): 'queuePaused' | 'streamPaused' | 'tenantPaused' {
   if (paused || !position) return 'queuePaused';
   return position.paused ? 'streamPaused' : position.tenant ? 'tenantPaused' : 'queuePaused';
-}
-
-/** Works out from a stream's position what its next job is doing, or waiting for. */
-export function reasonOf({ group, seesGroup, earlier }: Evidence): Reason {
-  if (!group) return { kind: seesGroup ? 'noGroup' : 'hidden' };
-  const { position } = group;
-  if (position?.parked && earlier === undefined) return { kind: 'parked' };
-  if (position?.parked) return { kind: 'sequence', earlier };
-  if (!position || position.lag === 0) return { kind: 'passed' };
-  if (position.worker !== null && earlier === undefined)
-    return { kind: 'running', worker: position.worker, leaseMs: group.lease_ms };
-  if (group.paused) return { kind: 'queuePaused' };
-  if (position.paused) return { kind: 'streamPaused' };
-  if (earlier !== undefined) return { kind: 'sequence', earlier };
-  if (position.waits_for_archive) return { kind: 'archive' };
-  if (position.retry_at) return { kind: 'backingOff', untilMs: Date.parse(position.retry_at) };
-  return reasonOfReady(group, position.waits_for);
 }
 
 function reasonOfReady({ position, stalled, leased }: Standing, cause: LimitCause | undefined): Reason {

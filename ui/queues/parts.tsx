@@ -3,6 +3,7 @@
 import { computed } from '@preact/signals';
 import type { GroupSummary, JobState } from '../../client/index.ts';
 import { jsonText } from '../../client/stored.ts';
+import { errorCode } from '../../protocol/unknown.ts';
 import { queueLink } from '../consumers/kinds.ts';
 import { LongText } from '../longText.tsx';
 import { oneLine } from '../messages/rowWindow.ts';
@@ -128,5 +129,15 @@ export function QueueState({ group }: { readonly group: GroupSummary }) {
     <small class="bad">
       ⚠ {stalled.cause === 'unclaimed' ? w.noWorker(span) : w.noProgress(span)} {stepsGateText(group)}
     </small>
+  );
+}
+
+/** Says why the nodes do not know the states of a queue's jobs, and leads to the group, which works without them. */
+export function WithoutStates({ queue, error }: { readonly queue: string; readonly error: unknown }) {
+  const w = words.value;
+  return (
+    <p class="banner warn">
+      {errorCode(error) === 'QUEUE_NOT_READY' ? w.notReady : w.noGroup} <a href={`#consumers/${queue}`}>{w.seeGroup}</a>
+    </p>
   );
 }

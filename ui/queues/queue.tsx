@@ -15,10 +15,9 @@ import { Activity } from './activity.tsx';
 import { filterIn } from './address.ts';
 import { countsOf, lacksStates } from './calls.ts';
 import { DeleteButton, QueueDeletion } from './deletion.tsx';
-import { GroupJobs } from './fromStreams/groupJobs.tsx';
 import { Jobs } from './jobList.tsx';
 import { isBeingDeleted, runsQueue } from './jobs.ts';
-import { QueueState, words } from './parts.tsx';
+import { QueueState, WithoutStates, words } from './parts.tsx';
 import { statusOf } from './reads.ts';
 import { JobSearch } from './search.tsx';
 import { listStreams, seesGroupOf } from './streams.ts';
@@ -80,13 +79,12 @@ function Contents({ group }: { readonly group: GroupSummary }) {
   const queue = group.group;
   const read = usePaced((signal) => countsOf(queue, signal), 1_000);
   const status = usePaced((signal) => statusOf(queue, signal), 1_000).value;
-  const usesGroup = !!read.error && lacksStates(read.error);
-  const counts = usesGroup ? undefined : read.value;
+  const hasNoStates = lacksStates(read.error);
+  const counts = hasNoStates ? undefined : read.value;
   const tenants = status?.tenants?.map(({ tenant }) => tenant) ?? [];
   return (
     <>
-      {usesGroup && <GroupJobs group={group} status={status} />}
-      {!usesGroup && !counts && <Progress {...read} />}
+      {hasNoStates ? <WithoutStates queue={queue} error={read.error} /> : !counts && <Progress {...read} />}
       {counts && <Jobs queue={queue} counts={counts} tenants={tenants} {...filterIn(place.value)} />}
       {counts && <Activity queue={queue} counts={counts} />}
       {status && <Tenants status={status} />}

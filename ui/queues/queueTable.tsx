@@ -7,7 +7,6 @@ import { queueLink } from '../consumers/kinds.ts';
 import { format } from '../preferences.ts';
 import { Table } from '../table.tsx';
 import { listLink } from './address.ts';
-import { isBeingDeleted, waitingCountOf } from './jobs.ts';
 import { QueueState, toneOf, words } from './parts.tsx';
 
 export interface CountedQueue {
@@ -17,10 +16,7 @@ export interface CountedQueue {
 
 export function withCounts(groups: readonly GroupSummary[], queues: readonly QueueJson[]): CountedQueue[] {
   const counts = new Map(queues.map(({ queue, counts }) => [queue, counts]));
-  return groups.map((group) => ({
-    group,
-    counts: counts.get(group.group) ?? (isBeingDeleted(group) ? {} : countsIn(group)),
-  }));
+  return groups.map((group) => ({ group, counts: counts.get(group.group) ?? {} }));
 }
 
 /** The `children` are rows that go before those of the queues. */
@@ -35,14 +31,6 @@ export function QueueTable(props: { readonly queues: readonly CountedQueue[]; re
     </Table>
   );
 }
-
-/** Where the nodes do not count a queue's jobs, its group knows four of the states. */
-const countsIn = (group: GroupSummary): Partial<JobCounts> => ({
-  waiting: waitingCountOf(group),
-  running: group.leased,
-  retrying: group.backing_off,
-  dead: group.dead,
-});
 
 function QueueRow({ group, counts }: CountedQueue) {
   return (

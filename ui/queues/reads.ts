@@ -38,48 +38,24 @@ export async function standingIn(queue: string, stream: string, signal: AbortSig
   return groups.find((each) => each.group === queue && runsQueue(each));
 }
 
-/** Whoever may write to `dead/QUEUE` can put anything there, so only `letter` is trusted. */
-export type Letter = Readonly<Record<string, unknown> & { letter: string }>;
-
-/** The dead letters of one stream. They are read again only when the group's numbers of letters change. */
-export interface Letters {
-  readonly version: string;
-  readonly open: readonly Letter[];
-  readonly replaying: readonly Letter[];
-}
-
-export async function lettersIn(
-  group: Standing,
-  stream: string,
-  signal: AbortSignal,
-  before?: Letters,
-): Promise<Letters> {
-  const version = `${stream} ${group.dead} ${group.replaying}`;
-  if (before?.version === version) return before;
-  const input = { params: { name: group.group }, signal, timeoutMs: lettersTimeoutMs };
-  const read = async (count: number | undefined, replaying: boolean): Promise<Letter[]> =>
-    count && may(`read=dead/${group.group}`)
-      ? list('GET /v1/groups/:name/dead', { ...input, query: { stream, replaying } })
-      : [];
-  const [open, all] = await Promise.all([read(group.dead, false), read(group.replaying, true)]);
+/** The job that is being replayed in this stream, if there is one. */
+async function findReplayedJob({ group, dead, replaying }: Standing, stream: string, signal: AbortSignal) {
+  if (!replaying || !may(`read=dead/${group}`)) return undefined;
+  const input = { params: { name: group }, signal, timeoutMs: lettersTimeoutMs };
+  const read = (replaying: boolean) => list('GET /v1/groups/:name/dead', { ...input, query: { stream, replaying } });
+  const [open, all] = await Promise.all([dead > 0 ? read(false) : [], read(true)]);
   const isOpen = new Set(open.map(({ letter }) => letter));
-  return { version, open, replaying: all.filter(({ letter }) => !isOpen.has(letter)) };
+  return all.find(({ letter }) => !isOpen.has(letter));
 }
 
 /** The id of the job that a sequence runs now or next. A replayed job goes first. */
-export async function headOf({ position }: Standing, { replaying }: Letters, signal: AbortSignal) {
-  if (replaying[0]) return idOf(replaying[0].value);
+export async function nextJobIn(group: Standing, stream: string, signal: AbortSignal): Promise<string | undefined> {
+  const replayed = await findReplayedJob(group, stream, signal);
+  if (replayed) return idOf(replayed.value);
+  const { position } = group;
   if (!position?.lag && !position?.parked) return undefined;
-  const [next] = await messagesOf(position.stream, 1, { after: position.acknowledged_to ?? 'first', signal });
+  const [next] = await messagesOf(stream, 1, { after: position.acknowledged_to ?? 'first', signal });
   return idOf(next?.value);
-}
-
-export async function nextJobIn(queue: string, stream: string, signal: AbortSignal): Promise<string | undefined> {
-  const group = await standingIn(queue, stream, signal);
-  return (
-    group &&
-    headOf(group, await lettersIn({ ...group, dead: group.replaying ? group.dead : 0 }, stream, signal), signal)
-  );
 }
 
 /** What the page of a job shows. */
@@ -90,10 +66,4 @@ export interface JobView {
   readonly group?: Standing | undefined;
   /** Only an unfinished job that is due has one. */
   readonly reason?: Reason;
-  /** Whether this is a dead job whose record has been cleaned up. */
-  readonly hasOnlyLetter?: boolean;
-  /** Whether the nodes could not give the job's state (fromStreams/). */
-  readonly isJoined?: boolean;
-  /** What `joinedViewOf` keeps from one call to the next. */
-  readonly letters?: Letters | undefined;
 }

@@ -24,9 +24,7 @@ export const queueWords = dictionary(
     waiting: 'Waiting',
     running: 'Running',
     retrying: 'Retrying',
-    paused: 'Paused',
     dead: 'Dead',
-    aboutCounts: 'A delayed job counts once it is due. To see a delayed or finished job, search for its id.',
     helpers: 'How this queue is stored',
     noQueues: (seesAll: boolean) =>
       `There are no queues${seesAll ? ' yet' : ' that your token may read'}. A queue runs jobs in the background, and retries them. To start one:`,
@@ -41,11 +39,6 @@ export const queueWords = dictionary(
     noMatch: 'No job has an id that begins like this.',
     noJobs: 'There are no jobs.',
     moreMatch: 'and more',
-    runOf: 'Run of the schedule',
-    moreBehind: (count: string) => `Jobs after it: ${count}`,
-    notAJob: 'This was no valid job, so it has no id.',
-    allDead: (queue: string) => `All dead jobs of ${queue}`,
-    searchDead: 'Search all dead jobs',
     worker: 'Worker',
     unnamed: '(unnamed)',
     failedTimes: (count: number) => `Failed ${count === 1 ? 'once' : `${count} times`}`,
@@ -75,7 +68,9 @@ export const queueWords = dictionary(
     ready: 'It is ready, and waits for a worker to take it. No job of this queue is running now.',
     hidden: (queue: string) =>
       `To see what the workers of this queue are doing, your token needs the right read:jobs/${queue}/.`,
-    passed: 'It is not among the queue’s waiting jobs, and has no outcome yet. If this lasts, look at the dead jobs.',
+    notReady:
+      'The queue is not ready. Its jobs are shown again once it has been restored, and the nodes have worked out their states.',
+    seeGroup: 'Show its consumer group',
     queuePaused: 'The queue is paused.',
     beingDeleted:
       'The queue is being deleted, and takes and runs no jobs. If that was interrupted, finish it on the queue’s page.',
@@ -165,9 +160,7 @@ export const queueWords = dictionary(
     waiting: 'En espera',
     running: 'En curso',
     retrying: 'Por reintentar',
-    paused: 'En pausa',
     dead: 'Fallidos',
-    aboutCounts: 'Un trabajo aplazado cuenta cuando vence. Para ver uno aplazado o terminado, busca su id.',
     helpers: 'Cómo se guarda esta cola',
     noQueues: (seesAll: boolean) =>
       `${seesAll ? 'Aún no hay colas' : 'No hay colas que tu token pueda leer'}. Una cola ejecuta trabajos en segundo plano y los reintenta. Para crear una:`,
@@ -182,11 +175,6 @@ export const queueWords = dictionary(
     noMatch: 'Ningún trabajo tiene un id que empiece así.',
     noJobs: 'No hay trabajos.',
     moreMatch: 'y más',
-    runOf: 'Ejecución del horario',
-    moreBehind: (count: string) => `Trabajos detrás: ${count}`,
-    notAJob: 'No era un trabajo válido, así que no tiene id.',
-    allDead: (queue: string) => `Todos los fallidos de ${queue}`,
-    searchDead: 'Buscar en todos los fallidos',
     worker: 'Trabajador',
     unnamed: '(sin nombre)',
     failedTimes: (count: number) => `Falló ${count === 1 ? 'una vez' : `${count} veces`}`,
@@ -217,8 +205,9 @@ export const queueWords = dictionary(
     ready: 'Está listo y espera a que un trabajador lo tome. Ahora no hay ningún trabajo de esta cola en curso.',
     hidden: (queue: string) =>
       `Para ver qué hacen los trabajadores de esta cola, tu token necesita el permiso read:jobs/${queue}/.`,
-    passed:
-      'No está entre los trabajos en espera de la cola y aún no tiene desenlace. Si sigue así, mira los fallidos.',
+    notReady:
+      'La cola no está lista. Sus trabajos volverán a verse cuando se haya restaurado y los nodos hayan deducido sus estados.',
+    seeGroup: 'Ver su grupo de consumidores',
     queuePaused: 'La cola está en pausa.',
     beingDeleted:
       'La cola se está borrando, y no acepta ni ejecuta trabajos. Si el borrado se interrumpió, termínalo en la página de la cola.',

@@ -1,9 +1,11 @@
 /** The last run of a queue's schedule. The schedule's stream only helps to find the run's job, because a retry does not change it. */
+
 import type { JobState } from '../../client/index.ts';
 import { isOutcome, type Outcome } from '../../client/stored.ts';
 import { keyOf, outcomeStates, streamOf } from '../../database/schema/jobNames.ts';
 import { queueLink } from '../consumers/kinds.ts';
 import { format } from '../preferences.ts';
+import { lacksStates } from '../queues/calls.ts';
 import { viewOf } from '../queues/jobView.ts';
 import { failuresText, ReasonText, ShortValue, stateTones, Text, words } from '../queues/parts.tsx';
 import { type JobView, messagesOf } from '../queues/reads.ts';
@@ -53,8 +55,8 @@ export async function runsOf(queue: string, name: string, signal: AbortSignal, b
   }
   let run: Runs['run'];
   for (const id of ids) {
-    const view = await viewOf(queue, id, signal);
-    if (view.job.state === 'unknown') continue;
+    const view = await viewOf(queue, id, signal).catch((error) => (lacksStates(error) ? null : Promise.reject(error)));
+    if (!view || view.job.state === 'unknown') continue;
     run = { ...view, id };
     break;
   }
