@@ -1,41 +1,46 @@
 /** A dialog that asks before something is done that cannot be undone. */
-import { useEffect, useRef } from 'preact/hooks';
+import { render } from 'preact';
 import { wordsOf } from './preferences.ts';
 import { dictionary } from './words.ts';
 
 const texts = dictionary({ confirm: 'Confirm', cancel: 'Cancel' }, { confirm: 'Confirmar', cancel: 'Cancelar' });
 
-interface ConfirmProps {
-  readonly ask: string;
-  /** What will happen, in paragraphs. */
-  readonly will: readonly string[];
-  readonly onConfirm: () => void;
-  readonly onClose: () => void;
-}
+/** A filter changes the query of the address a moment after the typing, which must not close a question that was opened meanwhile. */
+const currentPath = (): string | undefined => location.hash.split('?')[0];
 
-export function Confirm({ ask, will, onConfirm, onClose }: ConfirmProps) {
+/** `effects` says what will happen, in paragraphs. Going to another address counts as a no. */
+export function confirm(question: string, effects: readonly string[]): Promise<boolean> {
   const w = wordsOf(texts);
-  const dialog = useRef<HTMLDialogElement>(null);
-  useEffect(() => dialog.current?.showModal(), []);
-  const answer = (isConfirmed: boolean): void => {
-    dialog.current?.close(); // This returns the focus to the button that opened it.
-    if (isConfirmed) onConfirm();
-    onClose();
-  };
-  return (
-    <dialog ref={dialog} aria-labelledby="ask" onClose={onClose}>
-      <h3 id="ask">{ask}</h3>
-      {will.map((line) => (
-        <p key={line}>{line}</p>
-      ))}
-      <div class="actions">
-        <button type="button" onClick={() => answer(false)}>
-          {w.cancel}
-        </button>
-        <button type="button" class="danger" onClick={() => answer(true)}>
-          {w.confirm}
-        </button>
-      </div>
-    </dialog>
-  );
+  const path = currentPath();
+  const dialog = document.body.appendChild(document.createElement('dialog'));
+  const answered = new AbortController();
+  return new Promise((resolve) => {
+    const answer = (isConfirmed: boolean): void => {
+      answered.abort();
+      dialog.close(); // This returns the focus to the button that opened it.
+      dialog.remove();
+      resolve(isConfirmed);
+    };
+    render(
+      <>
+        <h3 id="ask">{question}</h3>
+        {effects.map((line) => (
+          <p key={line}>{line}</p>
+        ))}
+        <div class="actions">
+          <button type="button" onClick={() => answer(false)}>
+            {w.cancel}
+          </button>
+          <button type="button" class="danger" onClick={() => answer(true)}>
+            {w.confirm}
+          </button>
+        </div>
+      </>,
+      dialog,
+    );
+    dialog.setAttribute('aria-labelledby', 'ask');
+    dialog.onclose = () => answer(false);
+    addEventListener('hashchange', () => currentPath() !== path && answer(false), { signal: answered.signal });
+    dialog.showModal();
+  });
 }

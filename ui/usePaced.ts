@@ -1,6 +1,6 @@
 /** Polling for reads that take long in a large log. */
 import { useRef } from 'preact/hooks';
-import { actionCount } from './consumers/actions.tsx';
+import { actionCount } from './actions.tsx';
 import { type Polled, usePolled } from './usePolled.ts';
 
 /** An open page keeps the node busy for at most about a fifth of the time. */

@@ -136,8 +136,8 @@ test('retries one group of failures and deletes a queue, although the leader cha
       await group.getByRole('button', { name: 'Retry these' }).click();
       await see(page, 'Retry 2,500 jobs?');
       await press('Confirm');
-      await page.locator('.job-operation :is(.good, .bad)').waitFor();
-      assert.is(await page.locator('.job-operation').innerText(), '✓ Jobs retried in bills: 2,500.');
+      await page.locator('.outcome:is(.good, .bad)').waitFor();
+      assert.is(await page.locator('.outcome').innerText(), '✓ Jobs retried in bills: 2,500.');
     });
     await untilTrue('all bills to die again', async () => (await bills.counts()).dead === 3_000);
     await worker.stop();
@@ -166,7 +166,7 @@ test('retries one group of failures and deletes a queue, although the leader cha
     await loseLeaderDuring(page, cluster, '/delete', async () => {
       await press('Finish deleting');
       await press('Confirm');
-      await page.locator('.job-operation :is(.good, .bad)', { hasNotText: 'retried' }).waitFor();
+      await page.locator('.outcome:is(.good, .bad)', { hasNotText: 'retried' }).waitFor();
       await see(page, '✓ The queue bills is deleted.');
     });
     assert.equal(await log.listStreams({ prefix: 'jobs/bills/' }), []);

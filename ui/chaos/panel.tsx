@@ -9,19 +9,13 @@ import { may } from '../access.ts';
 import { MissingRight } from '../account.tsx';
 import { type Input, send } from '../api.ts';
 import { isHeard, type Member, votes } from '../cluster.ts';
-import { Confirm } from '../confirm.tsx';
+import { confirm } from '../confirm.tsx';
 import { isLive, knownLeader, members, state } from '../live.ts';
 import { words } from '../network/texts.ts';
 import { format } from '../preferences.ts';
 import { faultWords } from '../standing.tsx';
 import { useDismissal } from '../useDismissal.ts';
 
-interface Question {
-  readonly ask: string;
-  readonly will: readonly string[];
-  readonly order: () => Promise<void>;
-}
-const question = signal<Question | null>(null);
 const failure = signal<string | null>(null);
 const durationsSeconds = [5, 15, 30, 60, 300] as const;
 
@@ -36,14 +30,10 @@ function orderFor<R extends Route>(route: R, input: Input<R>, silences = false):
   };
 }
 
-function Asking() {
-  const asked = question.value;
-  useDismissal(() => {
-    question.value = null;
-    failure.value = null;
-  });
-  return asked && <Confirm {...asked} onConfirm={asked.order} onClose={() => (question.value = null)} />;
-}
+/** Returns the handler of a button that gives its order once the user has confirmed it. */
+const asking = (question: string, effects: readonly string[], order: () => Promise<void>) => async () => {
+  if (await confirm(question, effects)) await order();
+};
 
 /** Warnings about what losing this node would cause right now. */
 function warningsFor(node: NodeId, self: NodeId): readonly string[] {
@@ -126,20 +116,24 @@ function Offered({
   const time = format.value.span(seconds.value * 1000);
   const ms = seconds.value * 1000;
   const n = node.value;
-  const ask = (asked: Question) => () => {
-    question.value = asked;
-  };
-  const cut: Question = isOneWay.value
-    ? {
-        ask: w.cutOneWayAsk(n, peer.value, time),
-        will: [w.cutOneWayWill(n, peer.value)],
-        order: orderFor('POST /chaos/cut', { body: { node: n, peer: peer.value, ms, oneWay: true } }),
-      }
-    : {
-        ask: w.cutAsk(n, peer.value, time),
-        will: [w.cutWill],
-        order: orderFor('POST /chaos/cut', { body: { node: n, peer: peer.value, ms } }),
-      };
+  useDismissal(failure);
+  const kill = asking(
+    w.killAsk(n),
+    [supervised ? w.killWill(time) : w.killForGood, ...warningsFor(n, self)],
+    orderFor('POST /kill', { body: { node: n, ms } }, n === self),
+  );
+  const pause = asking(
+    w.pauseAsk(n, time),
+    [w.pauseWill, ...warningsFor(n, self)],
+    orderFor('POST /chaos/pause', { body: { node: n, ms } }, n === self),
+  );
+  const revive = asking(w.reviveAsk(n), [w.reviveWill], orderFor('POST /chaos/revive', { body: { node: n } }));
+  const heal = asking(w.healAsk, [w.healWill], orderFor('POST /chaos/heal', { body: {} }));
+  const cut = asking(
+    (isOneWay.value ? w.cutOneWayAsk : w.cutAsk)(n, peer.value, time),
+    [isOneWay.value ? w.cutOneWayWill(n, peer.value) : w.cutWill],
+    orderFor('POST /chaos/cut', { body: { node: n, peer: peer.value, ms, oneWay: isOneWay.value } }),
+  );
   return (
     <section class="panel chaos" aria-labelledby="chaos">
       <div class="panel-head">
@@ -172,37 +166,14 @@ function Offered({
             ))}
           </select>
         </label>
-        <button
-          type="button"
-          class="danger"
-          onClick={ask({
-            ask: w.killAsk(n),
-            will: [supervised ? w.killWill(time) : w.killForGood, ...warningsFor(n, self)],
-            order: orderFor('POST /kill', { body: { node: n, ms } }, n === self),
-          })}
-        >
+        <button type="button" class="danger" onClick={kill}>
           {w.kill}
         </button>
-        <button
-          type="button"
-          class="danger"
-          onClick={ask({
-            ask: w.pauseAsk(n, time),
-            will: [w.pauseWill, ...warningsFor(n, self)],
-            order: orderFor('POST /chaos/pause', { body: { node: n, ms } }, n === self),
-          })}
-        >
+        <button type="button" class="danger" onClick={pause}>
           {w.pauseNode}
         </button>
         {supervised && (
-          <button
-            type="button"
-            onClick={ask({
-              ask: w.reviveAsk(n),
-              will: [w.reviveWill],
-              order: orderFor('POST /chaos/revive', { body: { node: n } }),
-            })}
-          >
+          <button type="button" onClick={revive}>
             {w.revive}
           </button>
         )}
@@ -229,13 +200,10 @@ function Offered({
               <option value="one">{w.oneWay}</option>
             </select>
           </label>
-          <button type="button" class="danger" onClick={ask(cut)}>
+          <button type="button" class="danger" onClick={cut}>
             {w.cut}
           </button>
-          <button
-            type="button"
-            onClick={ask({ ask: w.healAsk, will: [w.healWill], order: orderFor('POST /chaos/heal', { body: {} }) })}
-          >
+          <button type="button" onClick={heal}>
             {w.heal}
           </button>
         </fieldset>
@@ -248,7 +216,6 @@ function Offered({
           </p>
         )}
       </div>
-      <Asking />
     </section>
   );
 }

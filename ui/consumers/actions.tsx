@@ -1,15 +1,11 @@
-/** The buttons that control a group. Their rows come and go, so the question and the outcome are shown apart from them. */
-import { signal } from '@preact/signals';
 import type { SentBodyOf } from '../../api/call.ts';
 import type { replayDeadLetters } from '../../api/deadLetters.ts';
 import type { Grant } from '../../api/rights.ts';
 import { may } from '../access.ts';
+import { ActionButton, type Result, runAction, success } from '../actions.tsx';
 import { call, send } from '../api.ts';
-import { onFirstClick } from '../clicks.ts';
-import { Confirm } from '../confirm.tsx';
-import { isReadOnly } from '../mounted.ts';
+import { confirm } from '../confirm.tsx';
 import { format } from '../preferences.ts';
-import { useDismissal } from '../useDismissal.ts';
 import { words } from './parts.tsx';
 
 export interface Target {
@@ -28,31 +24,26 @@ interface ActionProps extends Target {
   readonly about?: string;
 }
 
-const asked = signal<ActionProps | null>(null);
-const outcome = signal<{ readonly tone: 'faint' | 'good' | 'bad'; readonly text: string } | null>(null);
-/** Increments after each action, so that lists are read again. */
-export const actionCount = signal(0);
-
-async function act({ group, action, targets = [{}], tenant, about }: ActionProps): Promise<void> {
+async function act({ group, action, targets = [{}], tenant, about }: ActionProps): Promise<Result> {
   const w = words.value;
-  outcome.value = { tone: 'faint', text: w.sending };
   let letters = 0;
-  try {
-    for (const target of targets) {
-      const input = { params: { name: group }, body: target };
-      if (tenant)
-        await send('POST /v1/queues/:name/tenant', { ...input, body: { tenant, paused: action === 'pause' } });
-      else if (action === 'replay' || action === 'discard')
-        letters += (await call(`POST /v1/groups/:name/${action}`, input)).letters;
-      else await send(`POST /v1/groups/:name/${action}`, input);
-    }
-    const pauseDone = tenant ? w.tenantPauseDone : targets[0]?.stream ? w.streamPauseDone : w.pauseDone;
-    const done = action === 'pause' ? pauseDone : w[`${action}Done`];
-    outcome.value = { tone: 'good', text: `✓ ${done} ${about ? format.value.count(letters) : ''}` };
-  } catch (error) {
-    outcome.value = { tone: 'bad', text: `${w.actionFailed} (${(error as Error).message})` };
+  for (const target of targets) {
+    const input = { params: { name: group }, body: target };
+    if (tenant) await send('POST /v1/queues/:name/tenant', { ...input, body: { tenant, paused: action === 'pause' } });
+    else if (action === 'replay' || action === 'discard')
+      letters += (await call(`POST /v1/groups/:name/${action}`, input)).letters;
+    else await send(`POST /v1/groups/:name/${action}`, input);
   }
-  actionCount.value++;
+  const pauseDone = tenant ? w.tenantPauseDone : targets[0]?.stream ? w.streamPauseDone : w.pauseDone;
+  const done = action === 'pause' ? pauseDone : w[`${action}Done`];
+  return success(`${done} ${about ? format.value.count(letters) : ''}`);
+}
+
+async function askAndAct(props: ActionProps): Promise<void> {
+  const w = words.value;
+  const { action, about, isQueue } = props;
+  const effects = action === 'replay' ? [w.replayWill] : [w.discardWill, ...(isQueue ? [w.discardJobsWill] : [])];
+  if (!about || (await confirm(`${w[action]}: ${about}`, effects))) await runAction(() => act(props));
 }
 
 /** A right that the user lacks to control the group, if there is one. */
@@ -61,45 +52,8 @@ export function missingRight({ group, isQueue }: Target): Grant | undefined {
   return rights.find((right) => !may(right));
 }
 
-export function Action(props: ActionProps) {
-  const w = words.value;
-  if (isReadOnly.value) return null;
-  const missing = missingRight(props);
-  return (
-    <button
-      type="button"
-      class={props.action === 'discard' ? 'small danger' : 'small'}
-      disabled={!!missing}
-      title={missing && w.needsRight(missing)}
-      onClick={props.about ? () => (asked.value = props) : onFirstClick(() => act(props))}
-    >
-      {w[props.action]}
-    </button>
-  );
-}
-
-/** A page with actions needs one of these. */
-export function Outcome() {
-  const [w, props] = [words.value, asked.value];
-  useDismissal(() => {
-    outcome.value = null;
-    asked.value = null;
-  });
-  return (
-    <>
-      <p role="status" class={outcome.value ? `banner outcome ${outcome.value.tone}` : 'unseen'}>
-        {outcome.value?.text}
-      </p>
-      {props && (
-        <Confirm
-          ask={`${w[props.action]}: ${props.about}`}
-          will={
-            props.action === 'replay' ? [w.replayWill] : [w.discardWill, ...(props.isQueue ? [w.discardJobsWill] : [])]
-          }
-          onConfirm={() => act(props)}
-          onClose={() => (asked.value = null)}
-        />
-      )}
-    </>
-  );
-}
+export const Action = (props: ActionProps) => (
+  <ActionButton missing={missingRight(props)} isDangerous={props.action === 'discard'} onAct={() => askAndAct(props)}>
+    {words.value[props.action]}
+  </ActionButton>
+);

@@ -2,6 +2,7 @@
 
 import type { GroupPosition } from '../../client/index.ts';
 import { may } from '../access.ts';
+import { Outcome } from '../actions.tsx';
 import { call } from '../api.ts';
 import { isReadOnly } from '../mounted.ts';
 import { Chart, type Line } from '../overview/chart.tsx';
@@ -9,7 +10,7 @@ import { format } from '../preferences.ts';
 import { Tenants } from '../queues/tenants.tsx';
 import { Count, Table } from '../table.tsx';
 import { usePolled } from '../usePolled.ts';
-import { Action, missingRight, Outcome } from './actions.tsx';
+import { Action, missingRight } from './actions.tsx';
 import { Stall, type WatchedGroup } from './groups.tsx';
 import { Letters } from './letters.tsx';
 import { StreamLink, words } from './parts.tsx';
@@ -35,7 +36,7 @@ export function Group({ summary, atMs, showsLetters }: Props & { readonly showsL
         <Stall {...summary} />
         <p class="note">
           {w.settings(f.span(lease_ms), (backoff_ms < 1000 ? f.duration : f.span)(backoff_ms), tries)}{' '}
-          {missing && !isReadOnly.value && w.needsRight(missing)}
+          {missing && !isReadOnly.value && w.buttonsNeedRight(missing)}
         </p>
       </div>
       <nav class="tabs" aria-label={group}>

@@ -1,6 +1,7 @@
 /** A group's open dead letters, oldest first, with a filter and paging. */
 import type { GroupSummary } from '../../client/index.ts';
 import type { RouteQuery } from '../../client/wire.ts';
+import { actionCount } from '../actions.tsx';
 import { useList } from '../api.ts';
 import { linkTo } from '../messages/address.ts';
 import { idIn } from '../messages/parseAddress.ts';
@@ -8,7 +9,7 @@ import { oneLine } from '../messages/rowWindow.ts';
 import { format } from '../preferences.ts';
 import { Count, Table } from '../table.tsx';
 import { useRemembered } from '../useRemembered.ts';
-import { Action, actionCount, type Target } from './actions.tsx';
+import { Action, type Target } from './actions.tsx';
 import { PageButton, Progress, StreamLink, words } from './parts.tsx';
 
 export const pageRows = 20;

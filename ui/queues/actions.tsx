@@ -1,15 +1,14 @@
-/** The buttons that retry or cancel jobs. Their rows come and go, so the question and the progress are shown apart from them. */
-import { signal } from '@preact/signals';
+/** The buttons that retry or cancel jobs. */
+
 import type { JobState } from '../../client/index.ts';
 import type { JobCount, Relatives } from '../../client/wire.ts';
+import { errorCode } from '../../protocol/unknown.ts';
 import { may } from '../access.ts';
-import { onFirstClick } from '../clicks.ts';
-import { Confirm } from '../confirm.tsx';
-import { actionCount } from '../consumers/actions.tsx';
+import { ActionButton, failure, progress, type Result, runOperation, success } from '../actions.tsx';
+import { confirm } from '../confirm.tsx';
 import { oneLine } from '../messages/rowWindow.ts';
 import { isReadOnly } from '../mounted.ts';
 import { format } from '../preferences.ts';
-import { useDismissal } from '../useDismissal.ts';
 import { countOf, type Filter } from './calls.ts';
 import { countRelatives, stepOf } from './changes.ts';
 import { cut } from './jobs.ts';
@@ -37,67 +36,49 @@ interface Order {
   readonly filter: Filter;
 }
 
-interface Operation extends Order {
-  readonly phase: 'counting' | 'asking' | 'acting' | 'waitingForRoom' | 'finished' | 'stopped' | 'uncounted' | 'failed';
-  /** How many jobs matched at first, and how many have been changed. */
-  readonly total: number;
-  readonly count: number;
-  readonly relatives?: Relatives | undefined;
-  readonly error?: string;
-  readonly stop: AbortController;
-}
-
-/** There is one at a time. It goes on while the user looks at other pages. */
-const current = signal<Operation | null>(null);
-const update = (fields: Partial<Operation>): void => {
-  current.value = current.value && { ...current.value, ...fields };
-};
-const isBusy = (): boolean => ['counting', 'acting', 'waitingForRoom'].includes(`${current.value?.phase}`);
-
-async function begin(order: Order): Promise<void> {
-  const stop = new AbortController();
+async function askAndAct(order: Order): Promise<Result | null> {
+  const w = words.value;
   const { queue, verb, filter } = order;
-  current.value = { ...order, phase: 'counting', total: 1, count: 0, stop };
-  if (filter.id !== undefined && routes[verb] === 'retry') return act();
+  if (filter.id !== undefined && routes[verb] === 'retry') return act(order, 1);
+  const stop = new AbortController();
+  const { signal } = stop;
+  progress.value = { text: w.counting, stop };
   try {
-    const total = filter.id === undefined ? (filter.ids?.length ?? (await countOf(queue, filter, stop.signal))) : 1;
-    const relatives =
-      routes[verb] === 'cancel' ? await countRelatives(queue, filter, { signal: stop.signal }) : undefined;
-    update({ phase: total > 0 ? 'asking' : 'finished', total, relatives });
+    const total = filter.id === undefined ? (filter.ids?.length ?? (await countOf(queue, filter, signal))) : 1;
+    if (total === 0) return { tone: 'warn', text: w.nothingMatched };
+    const relatives = routes[verb] === 'cancel' ? await countRelatives(queue, filter, { signal }) : undefined;
+    progress.value = null;
+    return (await ask(order, total, relatives)) ? act(order, total) : null;
   } catch (error) {
-    update({ phase: stop.signal.aborted ? 'stopped' : 'uncounted', error: (error as Error).message });
+    return signal.aborted ? { tone: 'warn', text: w.wasStopped } : failure(w.notCounted, error);
   }
 }
 
-export const warnOfLeaving = (event: Event): void => event.preventDefault();
-
-/** A stop lets the step in flight end, so that the count is true. */
-async function act(): Promise<void> {
-  const { queue, verb, filter, stop } = current.value as Operation;
-  update({ phase: 'acting' });
-  addEventListener('beforeunload', warnOfLeaving);
-  try {
-    let cursor: string | null = '';
-    for (let count = 0; cursor !== null && !stop.signal.aborted;) {
-      const step: JobCount | undefined = await stepOf(queue, routes[verb], filter, cursor).catch(waitForCapacity);
-      if (!step) continue;
+/** `total` is how many jobs matched at first. A stop lets the step in flight end, so that the count is true. */
+async function act({ queue, verb, filter }: Order, total: number): Promise<Result> {
+  const [w, f] = [words.value, format.value];
+  const stop = new AbortController();
+  let count = 0;
+  let note = '';
+  const changed = (): string => `${w[`${verb}Count`](queue)}: ${f.count(count)}`;
+  for (let cursor: string | null = ''; cursor !== null;) {
+    if (stop.signal.aborted) return { tone: 'warn', text: `${w.wasStopped} ${changed()}.` };
+    const max = Math.max(total, count);
+    progress.value = { text: `${w.usedOf(changed(), f.count(max))}. ${note}`, bar: { value: count, max }, stop };
+    try {
+      const step: JobCount = await stepOf(queue, routes[verb], filter, cursor);
       count += step.count;
       cursor = step.cursor;
-      update({ phase: 'acting', count });
+      note = '';
+    } catch (error) {
+      if (errorCode(error) !== 'LETTER_LIMIT')
+        return { tone: 'bad', text: `${failure(w.notConfirmed, error).text} ${changed()} ${w.atLeast}.` };
+      // Only so many retried jobs can wait. Workers free up capacity for more by running them.
+      note = w.waitingForRoom;
+      await new Promise((resolve) => setTimeout(resolve, capacityPauseMs));
     }
-    update({ phase: cursor === null ? 'finished' : 'stopped' });
-  } catch (error) {
-    update({ phase: 'failed', error: (error as Error).message });
   }
-  removeEventListener('beforeunload', warnOfLeaving);
-  actionCount.value++;
-}
-
-/** Only so many retried jobs can wait. Workers free up capacity for more by running them. */
-async function waitForCapacity(error: { readonly code?: string }): Promise<undefined> {
-  if (error.code !== 'LETTER_LIMIT') throw error;
-  update({ phase: 'waitingForRoom' });
-  await new Promise((resolve) => setTimeout(resolve, capacityPauseMs));
+  return count === 0 ? { tone: 'warn', text: w.nothingMatched } : success(`${changed()}.`);
 }
 
 /** The buttons for one job if the filter has an id, and otherwise for all that match. */
@@ -111,37 +92,17 @@ export function JobButtons({ only, ...order }: Omit<Order, 'verb'> & { readonly 
       {verbsFor[filter.state]
         .filter((verb) => only?.includes(verb) ?? true)
         .map((verb) => (
-          <button
+          <ActionButton
             key={verb}
-            type="button"
-            class={routes[verb] === 'cancel' ? 'small danger' : 'small'}
-            disabled={!!missing || isBusy()}
-            title={missing && w.needsRight(missing)}
-            onClick={onFirstClick(() => begin({ ...order, verb }))}
+            missing={missing}
+            isDangerous={routes[verb] === 'cancel'}
+            disabled={!!progress.value}
+            onAct={() => runOperation(() => askAndAct({ ...order, verb }))}
           >
             {w[`${verb}${filter.errorKind ? 'These' : filter.id === undefined ? 'All' : 'One'}`]}
-          </button>
+          </ActionButton>
         ))}
     </span>
-  );
-}
-
-function dismiss(): void {
-  if (!isBusy()) current.value = null;
-}
-
-/** A page with such buttons needs one of these. */
-export function JobOperation() {
-  useDismissal(dismiss, () => current.value?.phase === 'asking');
-  const operation = current.value;
-  const isShown = operation && operation.phase !== 'asking';
-  return (
-    <>
-      <div role="status" class={isShown ? 'banner outcome job-operation' : 'unseen'}>
-        {isShown && <Status {...operation} />}
-      </div>
-      {operation?.phase === 'asking' && <Question {...operation} />}
-    </>
   );
 }
 
@@ -155,8 +116,9 @@ export function describeRelatives({ descendants, parents }: Relatives): string[]
   ].filter((line) => line !== false);
 }
 
-function Question({ queue, verb, filter: { state, tenant, errorKind, id, ids }, total, relatives }: Operation) {
+function ask({ queue, verb, filter }: Order, total: number, relatives: Relatives | undefined): Promise<boolean> {
   const w = words.value;
+  const { state, tenant, errorKind, id, ids } = filter;
   const isOpenEnded = id === undefined && !ids;
   const scope = [
     `${w.queue}: ${queue}.`,
@@ -165,44 +127,10 @@ function Question({ queue, verb, filter: { state, tenant, errorKind, id, ids }, 
     tenant ? `${w.tenant}: ${oneLine(tenant)}.` : isOpenEnded ? `${w.allTenants}.` : '',
   ];
   const jobs = id === undefined ? w.someJobs(total, format.value.count(total)) : w.theJob(oneLine(cut(id, 255)));
-  const will = [
+  return confirm(w[`${verb}Question`](jobs), [
     scope.join(' '),
     w[`${verb}Effect`],
     ...(relatives ? describeRelatives(relatives) : []),
     ...(isOpenEnded ? [w.laterJobsToo] : []),
-  ];
-  return (
-    <Confirm
-      ask={w[`${verb}Question`](jobs)}
-      will={will}
-      onConfirm={act}
-      onClose={() => current.value?.phase === 'asking' && dismiss()}
-    />
-  );
-}
-
-function Status({ queue, verb, phase, total, count, error, stop }: Operation) {
-  const w = words.value;
-  const f = format.value;
-  const changed = `${w[`${verb}Count`](queue)}: ${f.count(count)}`;
-  if (phase === 'failed') return <span class="bad">{`${w.notConfirmed} (${error}) ${changed} ${w.atLeast}.`}</span>;
-  if (phase === 'uncounted') return <span class="bad">{`${w.notCounted} (${error})`}</span>;
-  if (phase === 'stopped') return <span class="warn">{`${w.wasStopped} ${changed}.`}</span>;
-  if (phase === 'finished') {
-    if (count === 0) return <span class="warn">{w.nothingMatched}</span>;
-    return <span class="good">✓ {changed}.</span>;
-  }
-  const most = Math.max(total, count);
-  return (
-    <>
-      <span>
-        {phase === 'counting' ? w.counting : `${w.usedOf(changed, f.count(most))}.`}{' '}
-        {phase === 'waitingForRoom' && w.waitingForRoom}
-      </span>
-      <progress aria-label={w.sending} max={most} value={count} />
-      <button type="button" class="small" onClick={() => stop.abort()}>
-        {w.stop}
-      </button>
-    </>
-  );
+  ]);
 }

@@ -1,16 +1,11 @@
-/** The button that deletes a queue, with its question and its progress. */
-import { signal } from '@preact/signals';
 import { deleteQueue, type LogError, type QueueContents } from '../../client/index.ts';
-import type { Relatives } from '../../client/wire.ts';
 import { may } from '../access.ts';
-import { onFirstClick } from '../clicks.ts';
-import { Confirm } from '../confirm.tsx';
+import { ActionButton, failure, progress, type Result, runOperation, success } from '../actions.tsx';
+import { confirm } from '../confirm.tsx';
 import { log } from '../log.ts';
-import { isReadOnly } from '../mounted.ts';
 import { format, wordsOf } from '../preferences.ts';
-import { useDismissal } from '../useDismissal.ts';
 import { dictionary } from '../words.ts';
-import { describeRelatives, warnOfLeaving } from './actions.tsx';
+import { describeRelatives } from './actions.tsx';
 import { countRelatives } from './changes.ts';
 import { words } from './parts.tsx';
 
@@ -43,116 +38,45 @@ const texts = dictionary(
   },
 );
 
-type Deletion = { readonly queue: string } & (
-  | { readonly phase: 'counting' | 'deleted' }
-  | { readonly phase: 'asking'; readonly total: QueueContents; readonly relatives: Relatives }
-  | { readonly phase: 'deleting'; readonly total: QueueContents; readonly left: QueueContents }
-  | { readonly phase: 'unchanged' | 'unfinished'; readonly error: string }
-);
-
-/** There is one at a time. It goes on while the user looks at other pages. */
-const current = signal<Deletion | null>(null);
-const isBusy = (): boolean => current.value?.phase === 'counting' || current.value?.phase === 'deleting';
-
-function dismiss(): void {
-  if (!isBusy()) current.value = null;
-}
-
-async function ask(queue: string): Promise<void> {
-  current.value = { queue, phase: 'counting' };
+async function askAndDelete(queue: string): Promise<Result | null> {
+  const [w, f] = [wordsOf(texts), format.value];
+  progress.value = { text: words.value.counting };
   try {
     const total = await deleteQueue(log, queue, { dryRun: true });
-    current.value = { queue, phase: 'asking', total, relatives: await countRelatives(queue) };
+    const contents = w.contents(f.count(total.jobs), f.count(total.deadLetters), f.count(total.schedules));
+    const effects = [contents, w.effect, ...describeRelatives(await countRelatives(queue))];
+    progress.value = null;
+    return (await confirm(w.question(queue), effects)) ? deleteAll(queue, total) : null;
   } catch (error) {
-    current.value = { queue, phase: 'unchanged', error: (error as Error).message };
+    return failure(w.unchanged, error);
   }
 }
 
-async function deleteAll(queue: string, total: QueueContents): Promise<void> {
-  const progress = (left: QueueContents): void => {
-    current.value = { queue, phase: 'deleting', total, left };
+async function deleteAll(queue: string, total: QueueContents): Promise<Result> {
+  const w = wordsOf(texts);
+  const showProgress = (left: QueueContents): void => {
+    const bar = { value: total.streams - left.streams, max: total.streams };
+    progress.value = { text: w.deleting(queue, format.value.count(left.jobs)), bar };
   };
-  progress(total);
-  addEventListener('beforeunload', warnOfLeaving);
+  showProgress(total);
   try {
-    await deleteQueue(log, queue, { progress });
-    current.value = { queue, phase: 'deleted' };
+    await deleteQueue(log, queue, { progress: showProgress });
+    return success(w.deleted(queue));
   } catch (error) {
-    const { outcome, message } = error as LogError;
-    current.value = { queue, phase: outcome === 'not_done' ? 'unchanged' : 'unfinished', error: message };
+    return failure((error as LogError).outcome === 'not_done' ? w.unchanged : w.unfinished(queue), error);
   }
-  removeEventListener('beforeunload', warnOfLeaving);
 }
 
 export function DeleteButton({ queue, hasBegun }: { readonly queue: string; readonly hasBegun: boolean }) {
-  if (isReadOnly.value) return null;
   const grants = [`write:jobs/${queue}/`, `write=dead/${queue}`, `read=dead/${queue}`] as const;
-  const missing = grants.find((grant) => !may(grant));
   return (
-    <button
-      type="button"
-      class="small danger"
-      disabled={!!missing || isBusy()}
-      title={missing && words.value.needsRight(missing)}
-      onClick={onFirstClick(() => ask(queue))}
+    <ActionButton
+      missing={grants.find((grant) => !may(grant))}
+      isDangerous
+      disabled={!!progress.value}
+      onAct={() => runOperation(() => askAndDelete(queue))}
     >
       {wordsOf(texts)[hasBegun ? 'finish' : 'button']}
-    </button>
+    </ActionButton>
   );
-}
-
-/** A page with that button needs one of these. It stays when the queue and its button are gone. */
-export function QueueDeletion() {
-  useDismissal(dismiss, () => current.value?.phase === 'asking');
-  const deletion = current.value;
-  const isShown = deletion && deletion.phase !== 'asking';
-  return (
-    <>
-      <div role="status" class={isShown ? 'banner outcome job-operation' : 'unseen'}>
-        {isShown && <Status {...deletion} />}
-      </div>
-      {deletion?.phase === 'asking' && <Question {...deletion} />}
-    </>
-  );
-}
-
-function Question({ queue, total, relatives }: Extract<Deletion, { phase: 'asking' }>) {
-  const w = wordsOf(texts);
-  const f = format.value;
-  return (
-    <Confirm
-      ask={w.question(queue)}
-      will={[
-        w.contents(f.count(total.jobs), f.count(total.deadLetters), f.count(total.schedules)),
-        w.effect,
-        ...describeRelatives(relatives),
-      ]}
-      onConfirm={() => deleteAll(queue, total)}
-      onClose={() => current.value?.phase === 'asking' && dismiss()}
-    />
-  );
-}
-
-function Status(deletion: Deletion) {
-  const w = wordsOf(texts);
-  const { queue } = deletion;
-  switch (deletion.phase) {
-    case 'deleting': {
-      const { total, left } = deletion;
-      return (
-        <>
-          <span>{w.deleting(queue, format.value.count(left.jobs))}</span>
-          <progress aria-label={w.button} max={total.streams} value={total.streams - left.streams} />
-        </>
-      );
-    }
-    case 'deleted':
-      return <span class="good">✓ {w.deleted(queue)}</span>;
-    case 'unchanged':
-      return <span class="bad">{`${w.unchanged} (${deletion.error})`}</span>;
-    case 'unfinished':
-      return <span class="bad">{`${w.unfinished(queue)} (${deletion.error})`}</span>;
-    default:
-      return <span>{words.value.counting}</span>;
-  }
 }

@@ -1,23 +1,23 @@
 /** One job: why it has not run, its progress and output, how it has ended, its steps, and its tries. */
 
 import type { ComponentChildren } from 'preact';
-import { useMemo, useState } from 'preact/hooks';
+import { useMemo } from 'preact/hooks';
 import type { JobState } from '../../client/index.ts';
 import { outcomeStates, streamOf } from '../../database/schema/jobNames.ts';
 import type { Step } from '../../database/schema/stepEntries.ts';
 import { may } from '../access.ts';
-import { Confirm } from '../confirm.tsx';
-import { Action, actionCount, Outcome } from '../consumers/actions.tsx';
+import { ActionButton, Outcome, runAction } from '../actions.tsx';
+import { confirm } from '../confirm.tsx';
+import { Action } from '../consumers/actions.tsx';
 import { queueLink } from '../consumers/kinds.ts';
 import { Progress } from '../consumers/parts.tsx';
 import { log } from '../log.ts';
 import { LongText } from '../longText.tsx';
 import { linkTo } from '../messages/address.ts';
 import { bytesIn, oneLine } from '../messages/rowWindow.ts';
-import { isReadOnly } from '../mounted.ts';
 import { format } from '../preferences.ts';
 import { usePaced } from '../usePaced.ts';
-import { JobButtons, JobOperation } from './actions.tsx';
+import { JobButtons } from './actions.tsx';
 import { lacksStates } from './calls.ts';
 import { cut } from './jobs.ts';
 import { viewOf } from './jobView.ts';
@@ -73,7 +73,6 @@ function LiveJob(props: Props) {
     <>
       <Progress {...read} />
       <Outcome />
-      <JobOperation />
       {view?.job.state === 'unknown' && <p class="banner warn">{w.noSuchJob}</p>}
       {view && view.job.state !== 'unknown' && <KnownJob key={view.job.added_at} {...props} view={view} />}
     </>
@@ -150,7 +149,7 @@ function State({ queue, id, view, steps }: StateProps) {
         {!isDiscarded && <JobButtons queue={queue} filter={{ state, id }} only={['run', 'retry', 'discard']} />}
         {reason && group?.position?.paused && <Action action="resume" {...ofStream} />}
         {mayPause && <Action action="pause" {...ofStream} />}
-        <Cancel queue={queue} id={id} view={view} />
+        {!isFinished(view) && <Cancel queue={queue} id={id} view={view} />}
       </div>
       {parent && (
         <p>
@@ -196,44 +195,17 @@ function State({ queue, id, view, steps }: StateProps) {
 
 function Cancel({ queue, id, view }: ViewProps) {
   const w = words.value;
-  const [isAsking, setAsking] = useState(false);
-  const [problem, setProblem] = useState('');
-  if (isReadOnly.value) return null;
-  const isAllowed = may(`write=${streamOf(queue, id)}`);
   const cancel = async (): Promise<void> => {
-    setProblem('');
-    try {
-      if (!(await log.queue(queue).job(id).cancel({ timeoutMs }))) setProblem(w.tooLate);
-    } catch (error) {
-      setProblem(`${w.notConfirmed} (${(error as Error).message})`);
-    }
-    actionCount.value++;
+    const effects = [w.cancelWill, ...(view.job.has_steps ? [w.cancelsChildren] : [])];
+    if (!(await confirm(`${w.cancelJob}: ${oneLine(cut(id, 255))}`, effects))) return;
+    const job = log.queue(queue).job(id);
+    await runAction(async () => ((await job.cancel({ timeoutMs })) ? null : { tone: 'bad', text: w.tooLate }));
   };
+  const missing = may(`write=${streamOf(queue, id)}`) ? undefined : (`write:jobs/${queue}/` as const);
   return (
-    <>
-      {!isFinished(view) && (
-        <button
-          type="button"
-          class="small danger"
-          disabled={!isAllowed}
-          title={isAllowed ? undefined : w.needsRight(`write:jobs/${queue}/`)}
-          onClick={() => setAsking(true)}
-        >
-          {w.cancelJob}
-        </button>
-      )}
-      <span role="status" class={problem ? 'bad' : 'unseen'}>
-        {problem}
-      </span>
-      {isAsking && (
-        <Confirm
-          ask={`${w.cancelJob}: ${oneLine(cut(id, 255))}`}
-          will={[w.cancelWill, ...(view.job.has_steps ? [w.cancelsChildren] : [])]}
-          onConfirm={cancel}
-          onClose={() => setAsking(false)}
-        />
-      )}
-    </>
+    <ActionButton missing={missing} isDangerous onAct={cancel}>
+      {w.cancelJob}
+    </ActionButton>
   );
 }
 

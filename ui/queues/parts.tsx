@@ -5,6 +5,7 @@ import type { GroupSummary, JobState } from '../../client/index.ts';
 import { jsonText } from '../../client/stored.ts';
 import { errorCode } from '../../protocol/unknown.ts';
 import { queueLink } from '../consumers/kinds.ts';
+import { words as groupWords } from '../consumers/parts.tsx';
 import { LongText } from '../longText.tsx';
 import { oneLine } from '../messages/rowWindow.ts';
 import { format, wordsOf } from '../preferences.ts';
@@ -14,7 +15,12 @@ import { stepWords } from './steps/words.ts';
 import { hasEarlierFailures } from './tries.ts';
 import { queueWords } from './words.ts';
 
-export const words = computed(() => ({ ...wordsOf(queueWords), ...wordsOf(jobWords), ...wordsOf(stepWords) }));
+export const words = computed(() => ({
+  ...groupWords.value,
+  ...wordsOf(queueWords),
+  ...wordsOf(jobWords),
+  ...wordsOf(stepWords),
+}));
 
 const maxLineLength = 255;
 

@@ -2,19 +2,19 @@
 
 import type { GroupSummary } from '../../client/index.ts';
 import { prefixOf } from '../../database/schema/jobNames.ts';
+import { Outcome } from '../actions.tsx';
 import { place } from '../address.ts';
 import { useList } from '../api.ts';
-import { Action, Outcome } from '../consumers/actions.tsx';
+import { Action } from '../consumers/actions.tsx';
 import { Progress } from '../consumers/parts.tsx';
 import { linkTo } from '../messages/address.ts';
 import { Schedules } from '../schedules/list.tsx';
 import { usePaced } from '../usePaced.ts';
 import { usePolled } from '../usePolled.ts';
-import { JobOperation } from './actions.tsx';
 import { Activity } from './activity.tsx';
 import { filterIn } from './address.ts';
 import { countsOf, lacksStates } from './calls.ts';
-import { DeleteButton, QueueDeletion } from './deletion.tsx';
+import { DeleteButton } from './deletion.tsx';
 import { Jobs } from './jobList.tsx';
 import { isBeingDeleted, runsQueue } from './jobs.ts';
 import { QueueState, WithoutStates, words } from './parts.tsx';
@@ -53,8 +53,6 @@ export function Queue({ name }: { readonly name: string }) {
       {!isReadable && <p class="banner warn">{w.hidden(name)}</p>}
       {hasNoGroup && streams && <p class="banner warn">{streams.length > 0 ? w.noGroup : w.noSuchQueue}</p>}
       <Outcome />
-      <JobOperation />
-      <QueueDeletion />
       {group && !isDeleting && <Contents group={group} />}
       {!isDeleting && <JobSearch queues={[name]} listsAll={hasNoGroup} />}
       {!isDeleting && <Schedules prefix={`${prefix}schedules/`} />}

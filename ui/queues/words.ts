@@ -9,18 +9,12 @@ const tenantsWait = {
 
 export const queueWords = dictionary(
   {
-    queues: 'Queues',
     queue: 'Queue',
     everyQueue: 'Show all queues',
     job: 'Job',
-    group: 'Group',
-    stream: 'Stream',
     streams: 'Streams',
     state: 'State',
     details: 'Details',
-    actions: 'Actions',
-    error: 'Error',
-    tableOf: (title: string) => `${title}: table`,
     waiting: 'Waiting',
     running: 'Running',
     retrying: 'Retrying',
@@ -30,9 +24,6 @@ export const queueWords = dictionary(
       `There are no queues${seesAll ? ' yet' : ' that your token may read'}. A queue runs jobs in the background, and retries them. To start one:`,
     noSuchQueue: 'There is no queue with this name.',
     noSuchJob: 'There is no job with this id. It was never added, or it has finished and been cleaned up.',
-    needsRight: (grant: string) => `This needs a token with the right ${grant}.`,
-    sending: 'Sending…',
-    notConfirmed: 'The node did not confirm that. Check the page before you try again.',
 
     findJob: 'Find a job',
     jobId: 'Job id',
@@ -41,7 +32,6 @@ export const queueWords = dictionary(
     moreMatch: 'and more',
     worker: 'Worker',
     unnamed: '(unnamed)',
-    failedTimes: (count: number) => `Failed ${count === 1 ? 'once' : `${count} times`}`,
 
     is_delayed: 'Delayed',
     is_waiting: 'Waiting',
@@ -119,7 +109,6 @@ export const queueWords = dictionary(
     all_tenant_hold: tenantsWait.en,
     all_tenant_pause: tenantsWait.en,
 
-    schedules: 'Schedules',
     schedule: 'Schedule',
     lastRun: 'Last run',
     nextRun: 'Next run',
@@ -145,18 +134,12 @@ export const queueWords = dictionary(
     runOvertaken: 'Nothing was added, because another run came first.',
   },
   {
-    queues: 'Colas',
     queue: 'Cola',
     everyQueue: 'Ver todas las colas',
     job: 'Trabajo',
-    group: 'Grupo',
-    stream: 'Flujo',
     streams: 'Flujos',
     state: 'Estado',
     details: 'Detalles',
-    actions: 'Acciones',
-    error: 'Error',
-    tableOf: (title: string) => `${title}: tabla`,
     waiting: 'En espera',
     running: 'En curso',
     retrying: 'Por reintentar',
@@ -166,9 +149,6 @@ export const queueWords = dictionary(
       `${seesAll ? 'Aún no hay colas' : 'No hay colas que tu token pueda leer'}. Una cola ejecuta trabajos en segundo plano y los reintenta. Para crear una:`,
     noSuchQueue: 'No hay ninguna cola con este nombre.',
     noSuchJob: 'No hay ningún trabajo con este id. Nunca se añadió, o terminó y ya se ha eliminado.',
-    needsRight: (grant: string) => `Hace falta un token con el permiso ${grant}.`,
-    sending: 'Enviando…',
-    notConfirmed: 'El nodo no lo ha confirmado. Revisa la página antes de intentarlo de nuevo.',
 
     findJob: 'Buscar un trabajo',
     jobId: 'Id del trabajo',
@@ -177,7 +157,6 @@ export const queueWords = dictionary(
     moreMatch: 'y más',
     worker: 'Trabajador',
     unnamed: '(sin nombre)',
-    failedTimes: (count: number) => `Falló ${count === 1 ? 'una vez' : `${count} veces`}`,
 
     is_delayed: 'Aplazado',
     is_waiting: 'En espera',
@@ -256,7 +235,6 @@ export const queueWords = dictionary(
     all_tenant_hold: tenantsWait.es,
     all_tenant_pause: tenantsWait.es,
 
-    schedules: 'Horarios',
     schedule: 'Horario',
     lastRun: 'Última ejecución',
     nextRun: 'Próxima ejecución',

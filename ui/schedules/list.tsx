@@ -7,8 +7,9 @@
 import { useState } from 'preact/hooks';
 import { errorCode } from '../../protocol/unknown.ts';
 import { may } from '../access.ts';
+import { failure, type Result, success } from '../actions.tsx';
 import { send } from '../api.ts';
-import { Confirm } from '../confirm.tsx';
+import { confirm } from '../confirm.tsx';
 import { queueLink } from '../consumers/kinds.ts';
 import { PageButton, Progress } from '../consumers/parts.tsx';
 import { linkTo } from '../messages/address.ts';
@@ -108,8 +109,7 @@ function Row({ schedule, namesQueue }: { readonly schedule: Schedule; readonly n
   const { stream, timer, at, last_at, cron, time_zone, every_ms = 0 } = schedule;
   const owner = ownerOf(schedule);
   const name = owner?.name ?? timer;
-  const [asked, setAsked] = useState<{ readonly tail: string | undefined } | null>(null);
-  const [outcome, setOutcome] = useState<{ readonly tone: string; readonly text: string } | null>(null);
+  const [outcome, setOutcome] = useState<Result>();
   const runs = usePolled<Runs | undefined>(
     async (signal, before) => owner && runsOf(owner.queue, name, signal, before),
     {
@@ -119,16 +119,14 @@ function Row({ schedule, namesQueue }: { readonly schedule: Schedule; readonly n
   );
 
   const run = async (): Promise<void> => {
+    if (!(await confirm(`${w.runNow}: ${oneLine(name)}`, [owner ? w.runWill : w.appendWill]))) return;
     setOutcome({ tone: 'faint', text: w.sending });
     try {
-      await send('POST /v1/append', { encoded: runBodyOf(schedule, asked?.tail), timeoutMs });
-      setOutcome({ tone: 'good', text: `✓ ${(owner ? w.runAdded : w.valueAppended)(f.clock(Date.now()))}` });
+      await send('POST /v1/append', { encoded: runBodyOf(schedule, runs.value?.tail), timeoutMs });
+      setOutcome(success((owner ? w.runAdded : w.valueAppended)(f.clock(Date.now()))));
     } catch (error) {
       const isOvertaken = errorCode(error) === 'OFFSET_CONFLICT';
-      setOutcome({
-        tone: 'bad',
-        text: isOvertaken ? w.runOvertaken : `${w.notConfirmed} (${(error as Error).message})`,
-      });
+      setOutcome(isOvertaken ? { tone: 'bad', text: w.runOvertaken } : failure(w.notConfirmed, error));
     }
   };
   const fired = last_at ? w.fired(f.moment(Date.parse(last_at))) : w.notFiredYet;
@@ -174,21 +172,13 @@ function Row({ schedule, namesQueue }: { readonly schedule: Schedule; readonly n
           disabled={!!refusal || (!!owner && !runs.value) || outcome?.tone === 'faint'}
           hidden={isReadOnly.value}
           title={refusal}
-          onClick={() => setAsked({ tail: runs.value?.tail })}
+          onClick={run}
         >
           {w.runNow}
         </button>
         <small role="status" class={outcome?.tone}>
           {outcome?.text}
         </small>
-        {asked && (
-          <Confirm
-            ask={`${w.runNow}: ${oneLine(name)}`}
-            will={[owner ? w.runWill : w.appendWill]}
-            onConfirm={run}
-            onClose={() => setAsked(null)}
-          />
-        )}
       </td>
     </tr>
   );

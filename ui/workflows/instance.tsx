@@ -4,16 +4,18 @@
  * The path is inferred from the instance's last 300 messages, and child machines are not drawn. The chart is that of the worker that
  * started last with this version. A machine with more than 300 states or 1,000 transitions gets none.
  */
+
 import { useMemo, useState } from 'preact/hooks';
 import { cancelType, isUnstored, retryType, startType, structureStreamOf } from '../../client/workflows/inspection.ts';
 import { may } from '../access.ts';
+import { actionCount } from '../actions.tsx';
 import { workflowLink } from '../consumers/kinds.ts';
 import { Progress } from '../consumers/parts.tsx';
 import { LongText } from '../longText.tsx';
 import { linkTo } from '../messages/address.ts';
 import { format } from '../preferences.ts';
 import { usePolled } from '../usePolled.ts';
-import { Buttons, Helpers, repairCount, Status, slowMs, words } from './parts.tsx';
+import { Buttons, Helpers, Status, slowMs, words } from './parts.tsx';
 import { Pending, pendingMsOf } from './pending.tsx';
 import { type Detail, readDetail } from './reading.ts';
 import { Statechart } from './statechart.tsx';
@@ -34,7 +36,7 @@ export function InstancePage({ name, id }: Place) {
     async (signal, before) => (may(grant) ? readDetail(name, id, signal, before) : null),
     {
       pauseMs: () => 1000,
-      inputs: [repairCount.value],
+      inputs: [actionCount.value],
     },
   );
   const detail = read.value;

@@ -1,6 +1,8 @@
 /** The lists: workflows, their failed instances, and the instances of one workflow. */
+
 import { workflowNameError } from '../../client/workflows/inspection.ts';
 import { may, readablePrefixes } from '../access.ts';
+import { actionCount } from '../actions.tsx';
 import { useList } from '../api.ts';
 import { type Worker, workersOf, workflowLink } from '../consumers/kinds.ts';
 import { PageButton, Progress } from '../consumers/parts.tsx';
@@ -8,7 +10,7 @@ import { format } from '../preferences.ts';
 import { Table } from '../table.tsx';
 import { usePolled } from '../usePolled.ts';
 import { useRemembered } from '../useRemembered.ts';
-import { Buttons, Helpers, repairCount, Status, slowMs, words } from './parts.tsx';
+import { Buttons, Helpers, Status, slowMs, words } from './parts.tsx';
 import { type Glance, type InstancePage, maxRows, readInstances } from './reading.ts';
 import { stateText, tasksOf, textOf } from './steps.ts';
 import { StuckInstances } from './stuckList.tsx';
@@ -98,7 +100,7 @@ function FailureRows({ name, main: { dead } }: Worker) {
   const w = words.value;
   const grant = `read=dead/${name}` as const;
   // An instance that fails again has a new letter, but their number stays the same. So they are also read every few seconds.
-  const version = `${dead} ${repairCount.value} ${Math.floor(Date.now() / 5000)}`;
+  const version = `${dead} ${actionCount.value} ${Math.floor(Date.now() / 5000)}`;
   const input = may(grant) ? { params: { name }, query: { limit: maxRows } } : null;
   const read = useList('GET /v1/groups/:name/dead', input, version);
   const letters = (read.value ?? []).flatMap(({ letter, stream, error, time }) =>

@@ -3,9 +3,10 @@ import { workflowNameError } from '../../client/workflows/inspection.ts';
 import { place } from '../address.ts';
 import { decodeAddress } from '../messages/parseAddress.ts';
 import '../overview/page.tsx'; // Otherwise the bundler cuts the first page into more chunks, which compress worse.
+import { Outcome } from '../actions.tsx';
 import { InstancePage } from './instance.tsx';
 import { AllWorkflows, OneWorkflow } from './lists.tsx';
-import { Outcome, words } from './parts.tsx';
+import { words } from './parts.tsx';
 import { textOf } from './steps.ts';
 
 function Content() {

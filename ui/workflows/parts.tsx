@@ -1,13 +1,11 @@
 /** What the Workflows pages share: an instance's status, its buttons, and the links to the streams and groups behind it. */
-import { computed, signal } from '@preact/signals';
+import { computed } from '@preact/signals';
 import { may } from '../access.ts';
-import { onFirstClick } from '../clicks.ts';
-import { Confirm } from '../confirm.tsx';
+import { ActionButton, runAction } from '../actions.tsx';
+import { confirm } from '../confirm.tsx';
 import { words as groupWords, StreamLink } from '../consumers/parts.tsx';
 import { oneLine } from '../messages/rowWindow.ts';
-import { isReadOnly } from '../mounted.ts';
 import { wordsOf } from '../preferences.ts';
-import { useDismissal } from '../useDismissal.ts';
 import { type Glance, repair } from './reading.ts';
 import { hasEnded, standingOf } from './steps.ts';
 import { workflowWords } from './words.ts';
@@ -46,64 +44,29 @@ interface Target {
   readonly name: string;
   readonly id: string;
 }
-const asked = signal<Target | null>(null);
-const outcome = signal<{ readonly tone: 'faint' | 'bad'; readonly text: string } | null>(null);
-/** Increments after each action, so that the failures are read again. */
-export const repairCount = signal(0);
 
 async function act({ name, id }: Target, action: 'retry' | 'cancel'): Promise<void> {
   const w = words.value;
-  outcome.value = { tone: 'faint', text: w.sending };
-  try {
-    outcome.value = { tone: 'faint', text: w[`did_${await repair(name, id, action)}`](oneLine(`${name}/${id}`)) };
-  } catch (error) {
-    outcome.value = { tone: 'bad', text: `${w.actionFailed} (${(error as Error).message})` };
-  }
-  repairCount.value++;
+  const subject = oneLine(`${name}/${id}`);
+  if (action === 'cancel' && !(await confirm(w.askCancel(subject), [w.cancelWill]))) return;
+  await runAction(async () => ({ tone: 'faint', text: w[`did_${await repair(name, id, action)}`](subject) }));
 }
 
 export function Buttons({ hasFailed, ...target }: Target & { readonly hasFailed: boolean }) {
   const w = words.value;
-  const stream = `${target.name}/${target.id}`;
-  if (isReadOnly.value) return null;
-  const lacking = (['write', 'read'] as const).find((right) => !may(`${right}:${stream}`));
-  const shared = { disabled: lacking !== undefined, title: lacking && w.needsRight(`${lacking}:${target.name}/`) };
+  const lacking = (['write', 'read'] as const).find((right) => !may(`${right}:${target.name}/${target.id}`));
+  const missing = lacking && (`${lacking}:${target.name}/` as const);
   return (
     <span class="buttons">
       {hasFailed && (
-        <button type="button" class="small" {...shared} onClick={onFirstClick(() => act(target, 'retry'))}>
+        <ActionButton missing={missing} onAct={() => act(target, 'retry')}>
           {w.retryInstance}
-        </button>
+        </ActionButton>
       )}{' '}
-      <button type="button" class="small danger" {...shared} onClick={() => (asked.value = target)}>
+      <ActionButton missing={missing} isDangerous onAct={() => act(target, 'cancel')}>
         {w.cancelInstance}
-      </button>
+      </ActionButton>
     </span>
-  );
-}
-
-/** Rows come and go, so the question and the outcome of their buttons are shown apart from them. */
-export function Outcome() {
-  const w = words.value;
-  const target = asked.value;
-  useDismissal(() => {
-    outcome.value = null;
-    asked.value = null;
-  });
-  return (
-    <>
-      <p role="status" class={outcome.value ? `banner outcome ${outcome.value.tone}` : 'unseen'}>
-        {outcome.value?.text}
-      </p>
-      {target && (
-        <Confirm
-          ask={w.askCancel(oneLine(`${target.name}/${target.id}`))}
-          will={[w.cancelWill]}
-          onConfirm={() => act(target, 'cancel')}
-          onClose={() => (asked.value = null)}
-        />
-      )}
-    </>
   );
 }
 

@@ -3,7 +3,7 @@ import { workflowLink } from '../consumers/kinds.ts';
 import { Progress } from '../consumers/parts.tsx';
 import { Table } from '../table.tsx';
 import { usePaced } from '../usePaced.ts';
-import { Buttons, repairCount, Status, words } from './parts.tsx';
+import { Buttons, Status, words } from './parts.tsx';
 import { minTries } from './retriedTasks.ts';
 import { tasksOf, textOf } from './steps.ts';
 import { findStuck, type Stuck, type StuckInstance } from './stuck.ts';
@@ -17,7 +17,7 @@ export function StuckInstances({ names }: { readonly names: readonly string[] })
       return found;
     },
     3_000,
-    [names.join(), repairCount.value],
+    [names.join()],
   );
   const found = [...(read.value ?? [])];
   const rows = found.flatMap(([name, { instances }]) =>

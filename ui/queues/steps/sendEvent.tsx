@@ -1,11 +1,13 @@
 /** The form that sends a job an event, and the events that no wait has taken. */
+
 import { useState } from 'preact/hooks';
 import { call, keyFor, type StreamSource, sourceOf } from '../../../client/raw.ts';
 import { streamOf } from '../../../database/schema/jobNames.ts';
 import { stepLimits } from '../../../database/schema/stepEntries.ts';
+import { errorCode } from '../../../protocol/unknown.ts';
 import { may } from '../../access.ts';
-import { Confirm } from '../../confirm.tsx';
-import { actionCount } from '../../consumers/actions.tsx';
+import { actionCount, failure, type Result, success } from '../../actions.tsx';
+import { confirm } from '../../confirm.tsx';
 import { log } from '../../log.ts';
 import { bytesIn, oneLine } from '../../messages/rowWindow.ts';
 import { isReadOnly } from '../../mounted.ts';
@@ -59,32 +61,30 @@ interface SendProps extends JobSteps {
 export function SendEvent({ queue, id, steps, keptEvents, hasEnded }: SendProps) {
   const w = words.value;
   const [draft, setDraft] = useState(() => draftOf('', ''));
-  const [phase, setPhase] = useState<'editing' | 'asking' | 'sending'>('editing');
-  const [status, setStatus] = useState<{ readonly tone: string; readonly text: string }>();
+  const [status, setStatus] = useState<Result>();
   const awaited = new Set(steps.flatMap(({ state, events = [] }) => (state === 'waiting' ? events : [])));
   const right = `write=${streamOf(queue, id, 'steps')}` as const;
 
-  const ask = (submission: Event): void => {
+  const send = async (submission: Event): Promise<void> => {
     submission.preventDefault();
     // Spaces around a name are a slip of the keyboard, unless the job waits for exactly that name.
     const meant = awaited.has(draft.event) ? draft : { ...draft, event: draft.event.trim() };
     const problem = problemOf(meant);
     setDraft(meant);
     setStatus(problem ? { tone: 'bad', text: problem } : undefined);
-    if (!problem) setPhase('asking');
-  };
-  const send = async (): Promise<void> => {
-    setPhase('sending');
+    const question = w.sendQuestion(oneLine(meant.event), oneLine(cut(id, 255)));
+    const effect = awaited.has(meant.event) ? w.eventWillBeTaken : w.eventWillBeKept;
+    if (problem || !(await confirm(question, [effect]))) return;
     setStatus({ tone: 'faint', text: w.sending });
     try {
-      await post(queue, id, draft);
-      setStatus({ tone: 'good', text: `✓ ${w.eventSent(oneLine(draft.event))}` });
+      await post(queue, id, meant);
+      setStatus(success(w.eventSent(oneLine(meant.event))));
       setDraft(draftOf('', ''));
     } catch (error) {
-      const { code, message } = error as Error & { readonly code?: string };
-      setStatus({ tone: 'bad', text: code === 'JOB_FINISHED' ? w.tooLate : `${w.notConfirmed} (${message})` });
+      setStatus(
+        errorCode(error) === 'JOB_FINISHED' ? { tone: 'bad', text: w.tooLate } : failure(w.notConfirmed, error),
+      );
     }
-    setPhase('editing');
     actionCount.value++;
   };
 
@@ -98,8 +98,8 @@ export function SendEvent({ queue, id, steps, keptEvents, hasEnded }: SendProps)
         </p>
       )}
       {!hasEnded && !isReadOnly.value && (
-        <form onSubmit={ask}>
-          <fieldset disabled={!may(right) || phase === 'sending'}>
+        <form onSubmit={send}>
+          <fieldset disabled={!may(right) || status?.tone === 'faint'}>
             <label>
               {w.eventName}
               <input
@@ -138,14 +138,6 @@ export function SendEvent({ queue, id, steps, keptEvents, hasEnded }: SendProps)
       <p role="status" class={status?.tone ?? 'unseen'}>
         {status?.text}
       </p>
-      {phase === 'asking' && (
-        <Confirm
-          ask={w.sendQuestion(oneLine(draft.event), oneLine(cut(id, 255)))}
-          will={[awaited.has(draft.event) ? w.eventWillBeTaken : w.eventWillBeKept]}
-          onConfirm={send}
-          onClose={() => setPhase((now) => (now === 'asking' ? 'editing' : now))}
-        />
-      )}
     </section>
   );
 }
