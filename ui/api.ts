@@ -77,3 +77,13 @@ export const isStream = (line: StreamsLine): line is StreamsLine & ListedStream 
 /** Lists streams without folders, timers or groups. */
 export const listStreams = async (input: Input<'GET /v1/streams'>): Promise<ListedStream[]> =>
   (await list('GET /v1/streams', input)).filter(isStream);
+
+/** The row of one stream, if it exists. A stream is the first name with its own prefix. */
+export async function findStream(
+  name: string,
+  signal: AbortSignal,
+  timeoutMs = 5000,
+): Promise<ListedStream | undefined> {
+  const [first] = await listStreams({ query: { prefix: name, limit: 1 }, signal, timeoutMs });
+  return first?.stream === name ? first : undefined;
+}

@@ -34,7 +34,6 @@ export interface FeedSocket {
   close(): void;
 }
 export interface SocketListener {
-  opened(): void;
   received(text: string): void;
   /** Called once, for any reason, even if the socket never opened. */
   closed(): void;
@@ -116,7 +115,6 @@ export class Feed {
     this.#hasHello = false;
     this.#heardAtMs = this.#ports.now();
     this.#socket = this.#ports.open({
-      opened: () => undefined, // Only the hello proves that a node is there.
       received: (text) => {
         if (isCurrent()) this.#receive(text);
       },

@@ -1,6 +1,3 @@
-/** The header of every page: this node, the leader, the connection state, active faults, and the language and theme switches. */
-import { effect, signal } from '@preact/signals';
-import type { ComponentType } from 'preact';
 import { may, needsSignIn, tokenFor, wantsSignIn } from './access.ts';
 import { applicationRoutes, clusterRoutes, type Route, route } from './address.ts';
 import { roundOf } from './cluster.ts';
@@ -9,17 +6,8 @@ import type { Formats } from './format.ts';
 import { leader, own, state } from './live.ts';
 import { chooseLanguage, chooseTheme, format, language, theme, themes, words } from './preferences.ts';
 import { faultWords, roleWord } from './standing.tsx';
-import { notePartMissing } from './usePolled.ts';
+import { useLoaded } from './usePolled.ts';
 import { languages, type Words } from './words.ts';
-
-/** Only the dashboard of a node with tokens loads the controls for signing in and out. */
-const Account = signal<ComponentType | null>(null);
-effect(() => {
-  if (tokenFor.value === null || tokenFor.value === 'nothing') return;
-  void import('./account.tsx').then((loaded) => {
-    Account.value = loaded.Account;
-  }, notePartMissing);
-});
 
 const languageNames = { en: 'English', es: 'Español' } as const;
 
@@ -193,6 +181,8 @@ function Identity() {
 
 /** A user who may not read the whole log has no feed, and so no connection state or facts about the node. */
 export function Header() {
+  // Only the dashboard of a node with tokens loads the controls for signing in and out.
+  const account = useLoaded(tokenFor.value !== null && tokenFor.value !== 'nothing', () => import('./account.tsx'));
   return (
     <header class={state.connection.value.kind === 'live' ? '' : 'old'}>
       <div class="bar">
@@ -200,7 +190,7 @@ export function Header() {
         {may('read') && <ConnectionState />}
         <Faults />
         {!needsSignIn.value && <Find />}
-        {Account.value && <Account.value />}
+        {account && <account.Account />}
         <Switches />
       </div>
       {may('read') && <Identity />}

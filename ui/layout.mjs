@@ -5,6 +5,7 @@
  * chart is laid out twice: `small`, with only timers labeled, for showing next to the events; and `whole`, with events and
  * guards. A test compares the charts' digests with those in the file, and names this command if they differ.
  */
+import { execSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import Elk from 'elkjs';
@@ -23,29 +24,12 @@ export async function layoutsOf(charts) {
   return layouts;
 }
 
-const lineWidth = 120;
-/** Formats JSON as this project's formatter does: anything that fits on one line stays on one line. */
-function textOf(value, indent = '', used = indent.length) {
-  if (typeof value !== 'object') return JSON.stringify(value);
-  const isList = Array.isArray(value);
-  const entries = Object.entries(value);
-  const named = (key) => (isList ? '' : `${JSON.stringify(key)}: `);
-  const flat = entries.map(([key, one]) => named(key) + textOf(one, '', Number.NEGATIVE_INFINITY)).join(', ');
-  const line = isList ? `[${flat}]` : `{ ${flat} }`;
-  if (used + line.length + 1 <= lineWidth) return line;
-  const inner = `${indent}  `;
-  const lines = entries.map(([key, one]) => {
-    const name = named(key);
-    return `${inner}${name}${textOf(one, inner, inner.length + name.length)}`;
-  });
-  return `${isList ? '[' : '{'}\n${lines.join(',\n')}\n${indent}${isList ? ']' : '}'}`;
-}
-
 if (import.meta.main) {
   const { chartsOf } = await import('../actors/observer/chart.ts');
   const { nodeMachine } = await import('../actors/node.ts');
   const layouts = await layoutsOf(chartsOf(nodeMachine));
   const file = join(import.meta.dirname, 'actors', 'layouts.json');
-  writeFileSync(file, `${textOf(layouts)}\n`);
+  writeFileSync(file, JSON.stringify(layouts));
+  execSync('npx biome format --write actors/layouts.json', { cwd: import.meta.dirname });
   process.stdout.write(`${Object.keys(layouts).length} charts laid out\n`);
 }

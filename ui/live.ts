@@ -161,7 +161,6 @@ function openSocket(listener: SocketListener): FeedSocket {
     'close',
     effect(() => send(mount.value?.ticket)),
   );
-  socket.onopen = () => listener.opened();
   socket.onmessage = ({ data }) => listener.received(String(data));
   socket.onclose = () => listener.closed();
   return { send, close: () => socket.close() };

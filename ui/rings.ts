@@ -87,28 +87,10 @@ export interface Point {
   readonly maxMs: number | null;
 }
 
-/** Keeps the newest points, each of them once. */
-export class PointRing {
-  #points: Point[] = [];
-  readonly #capacity: number;
-
-  constructor(capacity: number) {
-    this.#capacity = capacity;
-  }
-  get points(): readonly Point[] {
-    return this.#points;
-  }
-  replace(points: readonly Point[]): void {
-    this.#points = points.slice(-this.#capacity);
-  }
-  /** Returns true if the point is new. */
-  add(point: Point): boolean {
-    const newest = this.#points.at(-1);
-    if (newest !== undefined && point.wallMs <= newest.wallMs) return false;
-    this.#points.push(point);
-    if (this.#points.length > this.#capacity) this.#points.shift();
-    return true;
-  }
+/** Adds the points that are newer than all known ones, and keeps the newest. Without any, it returns the same array. */
+export function withPoints(known: readonly Point[], points: readonly Point[], capacity: number): readonly Point[] {
+  const fresh = points.filter(({ wallMs }) => wallMs > (known.at(-1)?.wallMs ?? -1));
+  return fresh.length === 0 ? known : [...known, ...fresh].slice(-capacity);
 }
 
 export type Timed = Pick<Point, 'wallMs'>;

@@ -5,22 +5,7 @@ import type { Formats } from './format.ts';
 import { words } from './preferences.ts';
 import type { Words } from './words.ts';
 
-const keys = {
-  starting: 'roleStarting',
-  follower: 'roleFollower',
-  probing: 'roleProbing',
-  candidate: 'roleCandidate',
-  adopting: 'roleAdopting',
-  establishing: 'roleEstablishing',
-  leading: 'roleLeading',
-  draining: 'roleDraining',
-  copying: 'roleCopying',
-  unheard: 'standingUnheard',
-  unknown: 'standingUnknown',
-  unconfirmed: 'standingUnconfirmed',
-} as const satisfies Record<Standing, keyof Words>;
-
-export const roleWord = (standing: Standing, w: Words): string => w[keys[standing]];
+export const roleWord = (standing: Standing, w: Words): string => w[`role_${standing}`];
 
 export function markOf(standing: Standing): string {
   if (standing === 'leading') return '★';

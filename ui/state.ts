@@ -21,7 +21,7 @@ import type {
 } from '../api/live/protocol.ts';
 import type { NodeId } from '../protocol/epoch.ts';
 import type { Connection } from './feed.ts';
-import { MessageRing, type Point, PointRing } from './rings.ts';
+import { MessageRing, type Point, withPoints } from './rings.ts';
 
 export const maxRows = 5000;
 const maxPoints = 600;
@@ -54,9 +54,7 @@ export class LiveState {
   /** Increments with every change of `messages`. */
   readonly messagesVersion = signal(0);
   readonly messages = new MessageRing(maxRows);
-  /** Increments with every change of `points`. */
-  readonly pointsVersion = signal(0);
-  readonly points = new PointRing(maxPoints);
+  readonly points = signal<readonly Point[]>([]);
   /** When the feed last delivered a message, by the page's clock. */
   readonly heardAtMs = signal(0);
   /** Since when the feed has run without a gap. */
@@ -86,11 +84,6 @@ export class LiveState {
     });
   }
 
-  /** Merges in messages that were fetched outside the feed. */
-  addMessages(rows: readonly MessageView[]): void {
-    this.#show(rows);
-  }
-
   #receiveHello(hello: Hello, nowMs: number): void {
     this.hello.value = hello;
     this.faults.value = hello.chaos?.active ?? [];
@@ -98,16 +91,15 @@ export class LiveState {
     this.nodes.value = new Map();
     this.#see(hello.views, nowMs);
     for (const [node, events] of hello.history.stories) this.#addEvents(node, events);
-    this.#show(unpackedMessages(hello.history.messages));
-    this.points.replace(hello.history.points.map(pointOf));
-    this.pointsVersion.value++;
+    this.addMessages(unpackedMessages(hello.history.messages));
+    this.points.value = hello.history.points.map(pointOf).slice(-maxPoints);
   }
 
   #tick(tick: Tick, nowMs: number): void {
     this.clockOffsetMs.value = tick.wallMs - nowMs;
     this.#see(tick.views, nowMs);
     for (const [node, events] of tick.stories ?? []) this.#addEvents(node, events);
-    for (const point of tick.points ?? []) if (this.points.add(pointOf(point))) this.pointsVersion.value++;
+    this.points.value = withPoints(this.points.value, tick.points?.map(pointOf) ?? [], maxPoints);
     if (tick.chaos !== undefined) this.faults.value = tick.chaos;
     if (tick.cluster === undefined) return;
     this.cluster.value = tick.cluster;
@@ -123,7 +115,7 @@ export class LiveState {
       nodes.set(view.node, seenAfter(before, view, nowMs - ageMs));
       this.#addEvents(view.node, view.story);
       if (view.node === this.hello.value?.node) this.#belongTo(view.status.log);
-      this.#show(unpackedMessages(view.messages.shown));
+      this.addMessages(unpackedMessages(view.messages.shown));
     }
     this.nodes.value = nodes;
   }
@@ -138,7 +130,8 @@ export class LiveState {
     this.messages.clear();
     this.messagesVersion.value++;
   }
-  #show(rows: readonly MessageView[]): void {
+  /** Also takes the messages that were fetched outside the feed. */
+  addMessages(rows: readonly MessageView[]): void {
     if (rows.some((row) => this.#isOfAnotherLog(row))) this.#beginAnew();
     if (this.messages.add(rows)) this.messagesVersion.value++;
   }

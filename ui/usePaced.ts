@@ -1,5 +1,3 @@
-/** Polling for reads that take long in a large log. */
-import { useRef } from 'preact/hooks';
 import { actionCount } from './actions.tsx';
 import { type Polled, usePolled } from './usePolled.ts';
 
@@ -12,14 +10,6 @@ export function usePaced<T>(
   minPauseMs: number,
   inputs: readonly unknown[] = [],
 ): Polled<T> {
-  const tookMs = useRef(0);
-  return usePolled<T>(
-    async (signal, before) => {
-      const beganAt = performance.now();
-      const answer = await ask(signal, before);
-      tookMs.current = performance.now() - beganAt;
-      return answer;
-    },
-    { pauseMs: () => Math.max(minPauseMs, pausePerMs * tookMs.current), inputs: [actionCount.value, ...inputs] },
-  );
+  const pauseMs = (_: T, tookMs: number): number => Math.max(minPauseMs, pausePerMs * tookMs);
+  return usePolled(ask, { pauseMs, inputs: [actionCount.value, ...inputs] });
 }

@@ -7,7 +7,7 @@ export type Polled<T> = { readonly value?: T; readonly atMs?: number; readonly e
 
 export interface Polling<T> {
   /** The pause after a response. Default: Infinity, so it asks only once. */
-  readonly pauseMs?: (value: T) => number;
+  readonly pauseMs?: (value: T, tookMs: number) => number;
   /** The pause after a failure. Default: 2,000 ms. */
   readonly retryMs?: number;
   /** When one of these changes, it cancels the pending call and asks at once. */
@@ -40,6 +40,7 @@ export function usePolled<T>(
     const refresh = async (): Promise<void> => {
       [dueAt, isAsking] = [Infinity, true];
       const { ask, polled } = latest.current;
+      const beganAt = performance.now();
       const next: Polled<T> = await ask(leaving.signal, polled.value).then(
         (value) => ({ value, atMs: Date.now() }),
         (error) => ({ ...polled, error }),
@@ -47,7 +48,7 @@ export function usePolled<T>(
       if (leaving.signal.aborted) return;
       isAsking = false;
       setPolled(next);
-      hurry(next.error ? retryMs : pauseMs(next.value as T));
+      hurry(next.error ? retryMs : pauseMs(next.value as T, performance.now() - beganAt));
     };
     const { error, ...answer } = latest.current.polled;
     if (error) setPolled(answer); // It was about the previous inputs.

@@ -77,8 +77,6 @@ const Connecting = suite('feed');
 Connecting('is connecting until the hello, then live', () => {
   const world = aFeed();
   assert.is(world.kind, 'connecting');
-  world.sockets[0]?.opened();
-  assert.is(world.kind, 'connecting');
   assert.equal(world.said, []);
   world.hello();
   assert.is(world.kind, 'live');

@@ -4,6 +4,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { PermanentFailure } from '../../client/node.ts';
 import type { TestCluster } from '../../testing/cluster.ts';
+import { consumerWords } from '../../ui/consumers/words.ts';
 import { jobWords } from '../../ui/queues/jobWords.ts';
 import { queueWords } from '../../ui/queues/words.ts';
 import { QueueCalls } from '../http/queues/queueCalls.ts';
@@ -71,7 +72,7 @@ async function getThrough({ log, cluster, open }: QueuesWorld, language: 'en' | 
   await press(w.runOne);
   await tile(w.waiting, 41).click();
   await page.locator('.job-list').getByText('bill-10', { exact: true }).waitFor();
-  await press(w.next);
+  await press(consumerWords[language].next);
   await page.locator('.job-list').getByText('bill-30', { exact: true }).waitFor();
   await press(w.cancelAll);
   await press(/^Confirm/);

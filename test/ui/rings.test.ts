@@ -1,7 +1,7 @@
 /** The dashboard's ring buffers: the order of messages, and what it reports about those that it does not show. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { columnsOf, compareRows, MessageRing, PointRing } from '../../ui/rings.ts';
+import { columnsOf, compareRows, MessageRing, type Point, withPoints } from '../../ui/rings.ts';
 import { aMessage } from '../support/fakeFeed.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
 
@@ -77,7 +77,7 @@ Ring('drops trimmed messages, and refuses them when a node reports them again', 
 });
 
 const Points = suite('chart points');
-const point = (wallMs: number, perSecond = 1): Parameters<PointRing['add']>[0] => ({
+const point = (wallMs: number, perSecond = 1): Point => ({
   wallMs,
   perSecond,
   replicationMs: 1,
@@ -86,11 +86,15 @@ const point = (wallMs: number, perSecond = 1): Parameters<PointRing['add']>[0] =
 });
 
 Points('are kept once each, and the oldest are dropped', () => {
-  const ring = new PointRing(3);
-  const taken = [0, 0, 1000, 0, 2000, 3000].map((wallMs) => ring.add(point(wallMs)));
+  let points: readonly Point[] = [];
+  const taken = [0, 0, 1000, 0, 2000, 3000].map((wallMs) => {
+    const before = points;
+    points = withPoints(points, [point(wallMs)], 3);
+    return points !== before;
+  });
   assert.equal(taken, [true, false, true, false, true, true]);
   assert.equal(
-    ring.points.map(({ wallMs }) => wallMs),
+    points.map(({ wallMs }) => wallMs),
     [1000, 2000, 3000],
   );
 });

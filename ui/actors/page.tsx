@@ -1,10 +1,12 @@
 /** The actors page: the selected actor's statechart and events, and below them every actor of every node. */
+
 import { computed, signal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import type { ActorView, ChartView } from '../../actors/observation.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
 import { place } from '../address.ts';
 import { isHeard } from '../cluster.ts';
+import { Fact } from '../controls.tsx';
 import { knownLeader, members, state, useSubscription } from '../live.ts';
 import { format, wordsOf } from '../preferences.ts';
 import { Chart } from './chart.tsx';
@@ -110,23 +112,14 @@ function ActorMetrics({ actor, node }: { readonly actor: ActorView; readonly nod
     typeof value === 'number' && name !== 'leader' && Math.abs(value) >= 10_000 ? f.count(value) : String(value ?? '–');
   return (
     <dl class="figures">
-      <div>
-        <dt>{w.events}</dt>
-        <dd>
-          {f.count(actor.events)} ({w.perSecond(f.short(actor.perSecond))})
-        </dd>
-      </div>
-      {actor.states === undefined && (
-        <div>
-          <dt>{w.queue}</dt>
-          <dd>{waitingAt(node)}</dd>
-        </div>
-      )}
+      <Fact label={w.events}>
+        {f.count(actor.events)} ({w.perSecond(f.short(actor.perSecond))})
+      </Fact>
+      {actor.states === undefined && <Fact label={w.queue}>{waitingAt(node)}</Fact>}
       {Object.entries(actor.figures).map(([name, value]) => (
-        <div key={name}>
-          <dt>{name}</dt>
-          <dd>{say(name, value)}</dd>
-        </div>
+        <Fact key={name} label={name}>
+          {say(name, value)}
+        </Fact>
       ))}
     </dl>
   );

@@ -2,7 +2,8 @@
  * The fault injection panel, shown if chaos is enabled. A fault needs a confirmation, which says what happens and how it ends.
  */
 
-import { signal, useSignal } from '@preact/signals';
+import { signal } from '@preact/signals';
+import { useState } from 'preact/hooks';
 import type { Route } from '../../client/wire.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
 import { may } from '../access.ts';
@@ -10,6 +11,7 @@ import { MissingRight } from '../account.tsx';
 import { type Input, send } from '../api.ts';
 import { isHeard, type Member, votes } from '../cluster.ts';
 import { confirm } from '../confirm.tsx';
+import { Select } from '../controls.tsx';
 import { isLive, knownLeader, members, state } from '../live.ts';
 import { words } from '../network/texts.ts';
 import { format } from '../preferences.ts';
@@ -17,7 +19,7 @@ import { faultWords } from '../standing.tsx';
 import { useDismissal } from '../useDismissal.ts';
 
 const failure = signal<string | null>(null);
-const durationsSeconds = [5, 15, 30, 60, 300] as const;
+const durationsSeconds = [5, 15, 30, 60, 300];
 
 /** A node that is killed or frozen cannot respond, so an order that `silences` the serving node fails only if that node refuses it. */
 function orderFor<R extends Route>(route: R, input: Input<R>, silences = false): () => Promise<void> {
@@ -46,26 +48,6 @@ function warningsFor(node: NodeId, self: NodeId): readonly string[] {
     ...(others <= voters.length / 2 ? [w.killMajority] : []),
     ...(node === self ? [w.killSelf] : []),
   ];
-}
-
-function NodeSelect(props: {
-  readonly label: string;
-  readonly nodes: readonly NodeId[];
-  readonly value: NodeId;
-  readonly choose: (node: NodeId) => void;
-}) {
-  return (
-    <label>
-      {props.label}{' '}
-      <select value={props.value} onChange={({ currentTarget }) => props.choose(Number(currentTarget.value))}>
-        {props.nodes.map((node) => (
-          <option key={node} value={node}>
-            {node}
-          </option>
-        ))}
-      </select>
-    </label>
-  );
 }
 
 function Faults() {
@@ -109,13 +91,14 @@ function Offered({
   readonly supervised: boolean;
 }) {
   const w = words.value;
-  const node = useSignal<NodeId>(supervised ? (knownLeader.value ?? self) : self);
-  const peer = useSignal<NodeId>(nodes.find((one) => one !== node.value) ?? self);
-  const isOneWay = useSignal(false);
-  const seconds = useSignal<number>(30);
-  const time = format.value.span(seconds.value * 1000);
-  const ms = seconds.value * 1000;
-  const n = node.value;
+  const [n, setNode] = useState(supervised ? (knownLeader.value ?? self) : self);
+  const peers = nodes.filter((one) => one !== n);
+  const [chosenPeer, setPeer] = useState<NodeId>();
+  const peer = peers.find((one) => one === chosenPeer) ?? peers[0] ?? self;
+  const [oneWay, setOneWay] = useState(false);
+  const [seconds, setSeconds] = useState(30);
+  const ms = seconds * 1000;
+  const time = format.value.span(ms);
   useDismissal(failure);
   const kill = asking(
     w.killAsk(n),
@@ -130,9 +113,9 @@ function Offered({
   const revive = asking(w.reviveAsk(n), [w.reviveWill], orderFor('POST /chaos/revive', { body: { node: n } }));
   const heal = asking(w.healAsk, [w.healWill], orderFor('POST /chaos/heal', { body: {} }));
   const cut = asking(
-    (isOneWay.value ? w.cutOneWayAsk : w.cutAsk)(n, peer.value, time),
-    [isOneWay.value ? w.cutOneWayWill(n, peer.value) : w.cutWill],
-    orderFor('POST /chaos/cut', { body: { node: n, peer: peer.value, ms, oneWay: isOneWay.value } }),
+    (oneWay ? w.cutOneWayAsk : w.cutAsk)(n, peer, time),
+    [oneWay ? w.cutOneWayWill(n, peer) : w.cutWill],
+    orderFor('POST /chaos/cut', { body: { node: n, peer, ms, ...(oneWay && { oneWay }) } }),
   );
   return (
     <section class="panel chaos" aria-labelledby="chaos">
@@ -142,30 +125,14 @@ function Offered({
       <p class="faint">{w.chaosIntro}</p>
       <MissingRight grant="admin" />
       <fieldset class="orders" disabled={!may('admin')}>
-        <NodeSelect
-          label={w.node}
-          nodes={supervised ? nodes : [self]}
-          value={n}
-          choose={(chosen) => {
-            node.value = chosen;
-            if (peer.value === chosen) peer.value = nodes.find((one) => one !== chosen) ?? chosen;
-          }}
+        <Select label={w.node} choices={supervised ? nodes : [self]} value={n} onChoose={setNode} />
+        <Select
+          label={w.forSeconds}
+          value={seconds}
+          choices={durationsSeconds}
+          textOf={w.seconds}
+          onChoose={setSeconds}
         />
-        <label>
-          {w.forSeconds}{' '}
-          <select
-            value={seconds.value}
-            onChange={({ currentTarget }) => {
-              seconds.value = Number(currentTarget.value);
-            }}
-          >
-            {durationsSeconds.map((one) => (
-              <option key={one} value={one}>
-                {w.seconds(one)}
-              </option>
-            ))}
-          </select>
-        </label>
         <button type="button" class="danger" onClick={kill}>
           {w.kill}
         </button>
@@ -180,26 +147,14 @@ function Offered({
       </fieldset>
       {nodes.length > 1 && (
         <fieldset class="orders" disabled={!may('admin')}>
-          <NodeSelect
-            label={`${n} ${w.and}`}
-            nodes={nodes.filter((one) => one !== n)}
-            value={peer.value}
-            choose={(chosen) => {
-              peer.value = chosen;
-            }}
+          <Select label={`${n} ${w.and}`} choices={peers} value={peer} onChoose={setPeer} />
+          <Select
+            label={w.direction}
+            value={oneWay}
+            choices={[false, true]}
+            textOf={(isOneWay) => (isOneWay ? w.oneWay : w.bothWays)}
+            onChoose={setOneWay}
           />
-          <label>
-            {w.direction}{' '}
-            <select
-              value={isOneWay.value ? 'one' : 'both'}
-              onChange={({ currentTarget }) => {
-                isOneWay.value = currentTarget.value === 'one';
-              }}
-            >
-              <option value="both">{w.bothWays}</option>
-              <option value="one">{w.oneWay}</option>
-            </select>
-          </label>
           <button type="button" class="danger" onClick={cut}>
             {w.cut}
           </button>

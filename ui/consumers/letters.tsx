@@ -1,16 +1,18 @@
 /** A group's open dead letters, oldest first, with a filter and paging. */
+
 import type { GroupSummary } from '../../client/index.ts';
 import type { RouteQuery } from '../../client/wire.ts';
 import { actionCount } from '../actions.tsx';
 import { useList } from '../api.ts';
+import { SearchBox } from '../controls.tsx';
 import { linkTo } from '../messages/address.ts';
 import { idIn } from '../messages/parseAddress.ts';
 import { oneLine } from '../messages/rowWindow.ts';
+import { usePages } from '../pages.tsx';
 import { format } from '../preferences.ts';
 import { Count, Table } from '../table.tsx';
-import { useRemembered } from '../useRemembered.ts';
 import { Action, type Target } from './actions.tsx';
-import { PageButton, Progress, StreamLink, words } from './parts.tsx';
+import { Progress, StreamLink, words } from './parts.tsx';
 
 export const pageRows = 20;
 
@@ -29,41 +31,28 @@ export function Letters(summary: GroupSummary) {
   const w = words.value;
   const { group, dead } = summary;
   const target = { group, isQueue: 'queue' in summary };
-  /** `ends` has the last letter of each earlier page. */
-  const [{ contains, ends }, setPlace] = useRemembered('letters', { contains: '', ends: [] as readonly string[] });
-  const after = ends.at(-1);
-  const read = useLetters(summary, { contains, ...(after && { after }) });
+  const { contains = '', after, pager, search } = usePages<string>('letters', [w.older, w.newer]);
+  const read = useLetters(summary, { contains, after });
   const letters = read.value ?? [];
   // A page of large letters ends early, so only another call can tell whether more follow.
   const last = letters.at(-1)?.letter;
-  const hasMore = useLetters(summary, { contains, limit: 1, ...(last && { after: last }) }).value?.length && last;
+  const hasMore = !!useLetters(summary, { contains, limit: 1, after: last }).value?.length;
   const chosen = contains
     ? { about: w.shownLetters(letters.length), targets: letters.map(({ letter }) => ({ letter })) }
     : { about: w.allLetters(group) };
-  const turnTo = (to: readonly string[]): void => setPlace({ contains, ends: to });
   return (
     <section class="panel" aria-label={w.dead}>
       <div class="panel-head">
         <h3>
           {w.dead} <Count shown={letters.length} of={dead} />
         </h3>
-        <input
-          type="search"
-          aria-label={w.filter}
-          placeholder={w.filter}
-          maxLength={255}
-          defaultValue={contains}
-          onInput={({ currentTarget }) => setPlace({ contains: currentTarget.value.trim(), ends: [] })}
-        />
+        <SearchBox label={w.filter} initial={contains} onSearch={search} />
       </div>
       <Progress {...read} />
       {read.value?.length === 0 && <p class="faint">{dead === 0 ? w.noLetters : w.noneHere}</p>}
       {letters.length > 0 && <LetterTable {...target} letters={letters} />}
       <div class="panel-head paging">
-        <span>
-          <PageButton label={w.older} to={ends.length > 0 && ends.slice(0, -1)} onTurn={turnTo} />{' '}
-          {w.page(ends.length + 1)} <PageButton label={w.newer} to={!!hasMore && [...ends, hasMore]} onTurn={turnTo} />
-        </span>
+        {pager(hasMore && last)}
         {letters.length > 0 && (
           <span>
             {chosen.about}: <Action {...target} action="replay" {...chosen} />{' '}

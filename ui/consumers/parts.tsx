@@ -22,19 +22,3 @@ export function Progress({ atMs, error }: Polled<unknown>) {
     </p>
   );
 }
-
-interface PageButtonProps<Page> {
-  readonly label: string;
-  /** The page to turn to. Without one, the button is disabled. */
-  readonly to: Page | false | undefined;
-  readonly onTurn: (page: Page) => void;
-}
-
-/** A button that turns to another page of a list. */
-export function PageButton<Page extends object>({ label, to, onTurn }: PageButtonProps<Page>) {
-  return (
-    <button type="button" class="small" disabled={!to} onClick={() => to && onTurn(to)}>
-      {label}
-    </button>
-  );
-}

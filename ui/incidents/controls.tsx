@@ -1,5 +1,7 @@
 /** The controls for choosing the time range, and for sharing it as a link or a file. */
+
 import { useSignal } from '@preact/signals';
+import { Select } from '../controls.tsx';
 import { format } from '../preferences.ts';
 import { longestMs, minuteMs, spanOf } from './address.ts';
 import type { Span } from './drawing.ts';
@@ -14,6 +16,7 @@ export function Controls({ span }: { readonly span: Span }) {
   const { asked, chosen } = shownPlace.value;
   const goesOn = 'lastMs' in asked;
   const lengthMs = goesOn ? asked.lastMs : asked.to - asked.from;
+  const choices = [...new Set([...lengthsMs, lengthMs])].sort((a, b) => a - b);
   const move = (from: number, ms = lengthMs): void => look(spanOf(from, from + ms));
   /** Changes the length of the range, and keeps the selection in view. */
   const resize = (ms: number): void => {
@@ -35,18 +38,7 @@ export function Controls({ span }: { readonly span: Span }) {
           }}
         />
       </label>
-      <label>
-        {w.length}{' '}
-        <select value={lengthMs} onChange={({ currentTarget }) => resize(Number(currentTarget.value))}>
-          {[...new Set([...lengthsMs, lengthMs])]
-            .sort((a, b) => a - b)
-            .map((ms) => (
-              <option key={ms} value={ms}>
-                {format.value.span(ms)}
-              </option>
-            ))}
-        </select>
-      </label>
+      <Select label={w.length} value={lengthMs} choices={choices} textOf={format.value.span} onChoose={resize} />
       <span class="together">
         <button type="button" onClick={() => move(span.from - lengthMs / 2)}>
           ← {w.earlier}

@@ -12,8 +12,8 @@ import { format, wordsOf } from '../preferences.ts';
 import { Count, Table } from '../table.tsx';
 import { usePolled } from '../usePolled.ts';
 import { soughtIn } from './parseAddress.ts';
-import { prefixSource } from './prefixSource.ts';
 import { Search } from './search.ts';
+import { streamSource } from './streamSource.ts';
 import { Table as MessageTable } from './table.tsx';
 import { Progress } from './tools.tsx';
 import { messageWords } from './words.ts';
@@ -104,7 +104,7 @@ export function FoundNames({ text, prefixes }: { readonly text: string; readonly
 export function FoundInStreams({ text }: { readonly text: string }) {
   const search = useMemo(() => new Search(), []);
   useEffect(() => {
-    void search.start(prefixSource('*'), { text, onlyViolations: false });
+    void search.start(streamSource('*'), { text, onlyViolations: false });
     return () => search.stop();
   }, []);
   const found = search.found.value;

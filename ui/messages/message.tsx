@@ -1,8 +1,10 @@
 /** A dialog that shows one message in full: its content, its metadata and, for a violation, the message that it conflicts with. */
+
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import { StreamLink } from '../consumers/parts.tsx';
+import { Fact } from '../controls.tsx';
 import { NodeName } from '../nodeName.tsx';
 import { format, language, words, wordsOf } from '../preferences.ts';
 import { usePolled } from '../usePolled.ts';
@@ -124,10 +126,9 @@ function Facts({ message }: { readonly message: Row }) {
   return (
     <dl>
       {facts.map(([name, fact]) => (
-        <div key={name}>
-          <dt>{name}</dt>
-          <dd>{fact}</dd>
-        </div>
+        <Fact key={name} label={name}>
+          {fact}
+        </Fact>
       ))}
     </dl>
   );

@@ -2,13 +2,13 @@
 import { computed } from '@preact/signals';
 import { useLayoutEffect, useMemo } from 'preact/hooks';
 import { grantFor } from '../../api/covers.ts';
-import { connect, type ListedStream } from '../../client/index.ts';
+import type { ListedStream } from '../../client/index.ts';
 import { may, readablePrefixes } from '../access.ts';
 import { place } from '../address.ts';
-import { fetchInSession, nodeUrl } from '../api.ts';
+import { nodeUrl } from '../api.ts';
 import { useWorkers, withoutHelpers } from '../consumers/helpers.tsx';
 import { hasOnlyStreams, hasStreams, own, state } from '../live.ts';
-import { log } from '../log.ts';
+import { log, write } from '../log.ts';
 import { SendBox, type Target } from '../overview/sendBox.tsx';
 import { format, words, wordsOf } from '../preferences.ts';
 import { firstReadableId } from '../state.ts';
@@ -20,25 +20,20 @@ import { FoundInStreams, FoundNames } from './found.tsx';
 import { rootsOf } from './levels.ts';
 import { MessageDialog } from './message.tsx';
 import { placeIn, soughtIn } from './parseAddress.ts';
-import { prefixSource } from './prefixSource.ts';
-import { logSource, type Source, streamSource, verbatim } from './source.ts';
+import { logSource, type Source } from './source.ts';
+import { streamSource } from './streamSource.ts';
 import { Table, withGaps } from './table.tsx';
 import { Progress, Tools } from './tools.tsx';
 import { StreamTree } from './tree.tsx';
 import { messageWords } from './words.ts';
-
-const fetch = verbatim(fetchInSession);
-const streams = connect(nodeUrl, { fetch });
 
 /** The ids of the violations that the nodes have reported in the feed. */
 const reported = computed(() => {
   state.messagesVersion.value; // Subscribes to changes of the messages.
   return new Set(state.messages.rows.flatMap(({ id, violation }) => (violation ? id : [])));
 });
-function sourceOf(stream: string | null): Source {
-  if (stream === null) return logSource(log.session(), (id) => reported.peek().has(id));
-  return isPrefix(stream) ? prefixSource(stream) : streamSource(streams.session(), stream);
-}
+const sourceOf = (stream: string | null): Source =>
+  stream === null ? logSource(log.session(), (id) => reported.peek().has(id)) : streamSource(stream);
 
 /** A stream that does not exist yet is created as a JSON stream. */
 function targetOf(stream: string, listed: ListedStream | undefined): Target {
@@ -50,10 +45,18 @@ function targetOf(stream: string, listed: ListedStream | undefined): Target {
     stream,
     title: w.append,
     obstacle: listed?.closed === true && w.closed,
-    append: async (text, key, options) => {
+    append: async (text, key, { timeoutMs }) => {
       if (holdsJson && !isJson(text)) throw new Error(w.notJson);
-      const handle = connect(nodeUrl, { ...options, fetch }).stream(stream);
-      const id = Number.parseInt(await handle.append([holdsJson ? text : new TextEncoder().encode(text)], { key }), 10);
+      const options = { key, timeoutMs };
+      // JSON is sent as it was typed, so that large numbers keep their digits.
+      const encoded = `{"appends":[{"stream":${JSON.stringify(stream)},"values":[${text}]}]}`;
+      const offset = holdsJson
+        ? (await write('POST /v1/append', { encoded, expects: 'offsets' }, options)).offsets[0]
+        : await log
+            .session()
+            .stream(stream)
+            .append([new TextEncoder().encode(text)], options);
+      const id = Number.parseInt(`${offset}`, 10);
       return { id, lamport: id };
     },
     confirmation: ({ id }) => w.appendedAt(format.value.count(id)),

@@ -1,8 +1,6 @@
-/** Reads the whole log or one named stream through the client library, a page at a time and in either direction. */
-import type { Envelope, LogError, Message, Session, StreamReadOptions } from '../../client/index.ts';
+/** What the Messages page reads from, a page at a time and in either direction. The source of the whole log is here too. */
+import type { LogError, Message, Session } from '../../client/index.ts';
 import { judged } from '../rings.ts';
-import { offsetOf } from './address.ts';
-import { hexOf, textIn, withQuotedValues } from './content.ts';
 import { bytesIn, type Row } from './rowWindow.ts';
 
 export interface Page {
@@ -18,7 +16,7 @@ export interface Source {
   after(id: number, count: number, signal: AbortSignal): Promise<readonly Row[]>;
   /** Returns undefined if the message does not exist, or no longer does. */
   get(id: number, signal: AbortSignal): Promise<Row | undefined>;
-  /** Returns some of the rows that no longer exist. Only a prefix has this, because the others lose their oldest messages first. */
+  /** Returns some of the rows that no longer exist. It matters only for a prefix, because the others lose their oldest messages first. */
   findRemoved?(rows: readonly Row[], signal: AbortSignal): Promise<readonly Row[]>;
   /** The first message from this time on. Only streams and prefixes can be read by time. */
   since?(time: Date, signal: AbortSignal): Promise<Row | undefined>;
@@ -88,56 +86,6 @@ export function logSource(log: Session<string>, isReported: (id: number) => bool
     );
   return { before, after, get };
 }
-
-export function streamRowOf({ offset, time, value }: Envelope<string | Uint8Array>): Row {
-  const id = Number.parseInt(offset, 10);
-  const text = typeof value === 'string' ? value : (textIn(value) ?? value);
-  const content =
-    typeof text === 'string'
-      ? { content: text, bytes: bytesIn(text) }
-      : { content: hexOf(text), bytes: text.length, data: text };
-  return { id, lamport: id, violation: false, ...content, ...(time && { physicalSeconds: +time / 1000 }) };
-}
-
-/** `log` must use `verbatim`, so that the values of a JSON stream arrive as text. */
-export function streamSource(log: Session<string>, name: string): Source {
-  async function read(options: StreamReadOptions, count: number): Promise<Row[]> {
-    const rows: Row[] = [];
-    for await (const message of log.stream<string | Uint8Array>(name).read({ ...options, timeoutMs })) {
-      rows.push(streamRowOf(message));
-      if (rows.length === count) break;
-    }
-    return rows;
-  }
-  const before: Source['before'] = (id, count, signal) =>
-    read({ last: count, before: id === Infinity ? undefined : offsetOf(id), signal }, count).then(
-      (rows) => ({ rows, start: rows.length === 0 ? 'first' : null }),
-      (error) => only('OFFSET_GONE', error) && { rows: [], start: 'trimmed' },
-    );
-  const after: Source['after'] = (id, count, signal) =>
-    read({ after: offsetOf(id), signal }, count).catch(
-      (error) => only('OFFSET_GONE', error) && read({ after: 'first', signal }, count),
-    );
-  const get: Source['get'] = async (id, signal) => (await before(id + 1, 1, signal)).rows.find((row) => row.id === id);
-  const since: Source['since'] = async (time, signal) =>
-    (await read({ since: time, signal }, 1).catch((error) => only('OFFSET_GONE', error) && after(0, 1, signal)))[0];
-  return { before, after, get, since };
-}
-
-/** A `fetch` for a client whose JSON stream values are JSON texts, so that they are read and appended exactly as they are written. */
-export const verbatim =
-  (send: typeof fetch): typeof fetch =>
-  async (url, options) => {
-    const { pathname } = new URL(String(url));
-    if (pathname.includes('/v1/stream/')) {
-      const response = await send(url, options);
-      return response.status === 200 ? new Response(withQuotedValues(await response.text()), response) : response;
-    }
-    const [append] = pathname.endsWith('/v1/append') ? JSON.parse(String(options?.body)).appends : [];
-    if (append?.values === undefined) return send(url, options);
-    const body = `{"appends":[{"stream":${JSON.stringify(append.stream)},"values":[${append.values}]}]}`;
-    return send(url, { ...options, body });
-  };
 
 export const firstPageSize = 4;
 const pageBytes = 2_000_000;

@@ -1,6 +1,8 @@
 /** The streams as a tree by prefix. It is one tab stop, and the arrow keys move within it, as in the ARIA tree pattern. */
+
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { readablePrefixes } from '../access.ts';
+import { SearchBox } from '../controls.tsx';
 import { commandOption } from '../mounted.ts';
 import { format, words, wordsOf } from '../preferences.ts';
 import { linkTo } from './address.ts';
@@ -23,15 +25,7 @@ export function StreamTree({ selected }: { readonly selected: string | null }) {
   const roots = rootsOf(readablePrefixes.value, filter);
   return (
     <div class="stream-tree">
-      <input
-        type="search"
-        aria-label={w.filter}
-        placeholder={w.filter}
-        maxLength={255}
-        autocapitalize="off"
-        spellcheck={false}
-        onInput={({ currentTarget }) => setTyped(currentTarget.value)}
-      />
+      <SearchBox label={w.filter} onSearch={setTyped} />
       <div role="tree" aria-label={w.streams} tabIndex={0} onKeyDown={navigate} onFocus={enter}>
         {roots.length === 0 && <Note depth={1} text={w.notReadable} />}
         {roots.map((prefix) => (

@@ -4,8 +4,8 @@ import { showsHelpers, useWorkers, withoutHelpers } from '../consumers/helpers.t
 import { Progress, words } from '../consumers/parts.tsx';
 import { own, state } from '../live.ts';
 import { linkTo } from '../messages/address.ts';
-import { prefixPage } from '../messages/prefixSource.ts';
 import { shortened } from '../messages/rowWindow.ts';
+import { readPage } from '../messages/streamSource.ts';
 import { Table } from '../messages/table.tsx';
 import { usePolled } from '../usePolled.ts';
 
@@ -21,7 +21,7 @@ export function StreamMessages() {
   const workers = useWorkers(hasGroups);
   // Many messages of a workflow or a queue are in its helper streams, which are hidden.
   const count = workers?.some(({ kind }) => kind !== 'group') ? 150 : 50;
-  const read = usePolled((signal) => prefixPage('*', { last: count }, signal), {
+  const read = usePolled((signal) => readPage('*', { last: count }, signal), {
     pauseMs: () => (isBusy ? 1000 : 10_000),
     inputs: [isBusy, count],
   });

@@ -58,7 +58,7 @@ export function Cards() {
     return known === undefined ? '?' : known === null ? '–' : f.duration(known[which] ?? 0);
   };
   // The chart's points are newer than `waits`, and the card must not contradict them.
-  const point = state.points.points.slice(-10).findLast(({ maxMs }) => maxMs !== null);
+  const point = state.points.value.slice(-10).findLast(({ maxMs }) => maxMs !== null);
   const violations = members.value.reduce((sum, { view }) => Math.max(sum, view?.metrics.violations ?? 0), 0);
   return (
     <section aria-label={w.ownMetrics}>

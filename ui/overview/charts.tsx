@@ -25,10 +25,9 @@ export function Charts() {
   const w = words.value;
   const f = format.value;
   const shown = useSignal<Window>('tenMinutes');
-  state.pointsVersion.value; // Subscribes, to render again every second.
   const seconds = windows[shown.value];
-  const newest = state.points.points.at(-1)?.wallMs ?? 0;
-  const points = state.points.points.filter(({ wallMs }) => wallMs > newest - seconds * 1000);
+  const newest = state.points.value.at(-1)?.wallMs ?? 0;
+  const points = state.points.value.filter(({ wallMs }) => wallMs > newest - seconds * 1000);
   const choice = (
     <select
       aria-label={w.window}

@@ -1,6 +1,6 @@
 /** The overview page: the nodes, the last incident, metrics, queues, consumer groups, charts, messages, and a form to send one. */
 import { computed } from '@preact/signals';
-import { hasOnlyStreams, hasStreams, members, state } from '../live.ts';
+import { hasOnlyStreams, hasStreams, state } from '../live.ts';
 import { styled } from '../pagesStyle.ts';
 import { useLoaded } from '../usePolled.ts';
 import { Cards } from './cards.tsx';
@@ -11,12 +11,6 @@ import { Nodes } from './nodes.tsx';
 /** The cluster's status comes with the first tick, by which time the newest messages have been requested. */
 const hasTicked = computed(() => state.cluster.value !== null);
 const hasGroups = computed(() => state.application.value.groups > 0);
-/** Only a large log or a full disk makes the advice about disk space worth loading here. */
-const mayNeedSpace = computed(
-  () =>
-    state.cluster.value?.nodes.some(({ space }) => space && space.log > 2 ** 30) ||
-    members.value.some(({ view }) => view?.status.diskFull),
-);
 
 export function OverviewPage() {
   const incidents = useLoaded(hasTicked.value, () => import('../incidents/last.tsx'));
@@ -24,13 +18,11 @@ export function OverviewPage() {
   const application = useLoaded(hasGroups.value || hasStreams.value, () =>
     styled().then(() => import('./application.tsx')),
   );
-  const space = useLoaded(mayNeedSpace.value, () => styled().then(() => import('../membership/space.tsx')));
   return (
     <>
       {application && <application.Findings />}
       <Nodes />
       {incidents ? <incidents.LastIncident /> : <p class="last-incident" />}
-      {space && <space.SpaceAdvice />}
       <Cards />
       {application && hasGroups.value && <application.Work />}
       <Charts />

@@ -23,7 +23,7 @@ export async function append(url: string, message: string, key: string, options:
   const { connect } = await import('../../client/index.ts'); // Loaded lazily, since few viewers write.
   return connect(url, options).append(message, { key });
 }
-export const sendOptions: Options = { timeoutMs };
+export const sendOptions = { timeoutMs };
 
 /** The error may also come from loading the library, in which case nothing was sent. */
 export const unsent = ({ code, message, hint, outcome }: Partial<LogError>): Unsent => ({

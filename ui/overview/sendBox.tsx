@@ -1,7 +1,7 @@
 /** A form that appends a message to the log or to a stream. Resending a failed text reuses its idempotency key. */
 
 import { computed, signal, useSignal } from '@preact/signals';
-import type { Options, Position } from '../../client/index.ts';
+import type { Position } from '../../client/index.ts';
 import { may, mount, session, showSignIn } from '../access.ts';
 import { basePath } from '../basePath.ts';
 import { isLive, state } from '../live.ts';
@@ -22,7 +22,7 @@ export interface Target {
   readonly title: string;
   /** Why nothing can be written at the moment. It is empty while the page is still connecting. */
   readonly obstacle: string | false;
-  append(text: string, key: string, options: Options): Promise<Position>;
+  append(text: string, key: string, options: typeof sendOptions): Promise<Position>;
   confirmation(sent: Position): string;
   /** The URL, content type and body of the equivalent request. */
   request(text: string): readonly [string, string, string];

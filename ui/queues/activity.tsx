@@ -1,7 +1,9 @@
 /** What a queue has done lately: a chart of its outcomes, its waiting and running times, and its failures. */
+
 import { useState } from 'preact/hooks';
 import type { JobCounts } from '../../client/index.ts';
 import { Progress } from '../consumers/parts.tsx';
+import { Fact, Select } from '../controls.tsx';
 import { format } from '../preferences.ts';
 import { usePaced } from '../usePaced.ts';
 import { activityOf, type Durations, type QueueActivity } from './calls.ts';
@@ -20,19 +22,14 @@ const minBarHeight = 4;
 export function Activity({ queue, counts }: { readonly queue: string; readonly counts: JobCounts }) {
   const w = words.value;
   const [range, setRange] = useState<Range>('hour');
+  const nameOf = (each: Range): string => w[`last_${each}`];
   const read = usePaced((signal) => activityOf(queue, range, signal), 3_000, [range]);
   return (
     <div class="job-activity">
       <section class="panel" aria-label={w.activity}>
         <div class="panel-head">
           <h3>{w.activity}</h3>
-          <select aria-label={w.range} onChange={({ currentTarget }) => setRange(currentTarget.value as Range)}>
-            {ranges.map((each) => (
-              <option key={each} value={each}>
-                {w[`last_${each}`]}
-              </option>
-            ))}
-          </select>
+          <Select label={w.range} hidesLabel value={range} choices={ranges} textOf={nameOf} onChoose={setRange} />
         </div>
         <Progress {...read} />
         {read.value && <Figures activity={read.value} />}
@@ -116,12 +113,9 @@ function Chart({ activity }: Props) {
 function Times({ label, times }: { readonly label: string; readonly times: Durations | undefined }) {
   const w = words.value;
   return (
-    <div>
-      <dt>{label}</dt>
-      <dd>
-        {times ? <b>{lengthOf(times.mean_ms)}</b> : '–'}
-        {times && <small class="faint">{w.longestOf(lengthOf(times.max_ms), format.value.count(times.jobs))}</small>}
-      </dd>
-    </div>
+    <Fact label={label}>
+      {times ? <b>{lengthOf(times.mean_ms)}</b> : '–'}
+      {times && <small class="faint">{w.longestOf(lengthOf(times.max_ms), format.value.count(times.jobs))}</small>}
+    </Fact>
   );
 }

@@ -1,15 +1,10 @@
-/**
- * The calls that retry or cancel jobs, and the one that tells their effects beforehand. They go through the client library, which repeats
- * a call with its idempotency key. So a step outlasts a change of leader, is done once, and reports its true count.
- */
+/** The calls that retry or cancel jobs, and the one that tells their effects beforehand. */
 
 import type { CallOptions } from '../../client/index.ts';
-import { Attempts, call, keyFor, type StreamSource, sourceOf } from '../../client/raw.ts';
+import { Attempts, call, type StreamSource, sourceOf } from '../../client/raw.ts';
 import type { JobCount, Relatives } from '../../client/wire.ts';
-import { log } from '../log.ts';
+import { log, write } from '../log.ts';
 import type { Filter } from './calls.ts';
-
-const source = sourceOf<StreamSource>(log);
 
 const bodyOf = ({ state, tenant, errorKind, id, ids }: Filter) => ({
   state,
@@ -21,11 +16,16 @@ const bodyOf = ({ state, tenant, errorKind, id, ids }: Filter) => ({
 /** One step of retrying or cancelling. Its state makes sure that a job which has moved on is left alone. */
 export function stepOf(queue: string, action: 'retry' | 'cancel', filter: Filter, cursor: string): Promise<JobCount> {
   const input = { params: { name: queue }, body: { ...bodyOf(filter), cursor: cursor || undefined } };
-  return call(source, `POST /v1/queues/:name/${action}`, { ...input, key: keyFor(source), expects: 'count' }, {});
+  return write(`POST /v1/queues/:name/${action}`, { ...input, expects: 'count' });
 }
 
 /** The other jobs that cancelling these would reach. Without a filter, those that deleting the queue would. */
 export function countRelatives(queue: string, filter?: Filter, options: CallOptions = {}): Promise<Relatives> {
   const input = { params: { name: queue }, body: filter ? bodyOf(filter) : {}, tries: new Attempts('read') };
-  return call(source, 'POST /v1/queues/:name/relatives', { ...input, expects: 'parents' }, options);
+  return call(
+    sourceOf<StreamSource>(log),
+    'POST /v1/queues/:name/relatives',
+    { ...input, expects: 'parents' },
+    options,
+  );
 }

@@ -11,6 +11,7 @@ import { confirm } from '../confirm.tsx';
 import { Action } from '../consumers/actions.tsx';
 import { queueLink } from '../consumers/kinds.ts';
 import { Progress } from '../consumers/parts.tsx';
+import { Fact } from '../controls.tsx';
 import { log } from '../log.ts';
 import { LongText } from '../longText.tsx';
 import { linkTo } from '../messages/address.ts';
@@ -214,13 +215,7 @@ function Facts({ queue, id, view: { job } }: ViewProps) {
   const { value, headers, sequence, schedule, tenant, priority, cost, added_at } = job;
   const record = streamOf(queue, id);
   const addedAt = Date.parse(added_at ?? '');
-  const fact = (label: string, content: ComponentChildren) =>
-    content && (
-      <div>
-        <dt>{label}</dt>
-        <dd>{content}</dd>
-      </div>
-    );
+  const fact = (label: string, content: ComponentChildren) => content && <Fact label={label}>{content}</Fact>;
   return (
     <section class="panel" aria-label={w.details}>
       <dl class="job-facts">

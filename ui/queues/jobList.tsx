@@ -9,11 +9,11 @@ import { useEffect, useState } from 'preact/hooks';
 import type { JobCounts, JobState } from '../../client/index.ts';
 import { shownStates } from '../../database/schema/jobNames.ts';
 import { may } from '../access.ts';
-import { PageButton, Progress } from '../consumers/parts.tsx';
+import { Progress } from '../consumers/parts.tsx';
+import { usePages } from '../pages.tsx';
 import { format } from '../preferences.ts';
 import { Table } from '../table.tsx';
 import { usePaced } from '../usePaced.ts';
-import { useRemembered } from '../useRemembered.ts';
 import { JobButtons } from './actions.tsx';
 import { listLink } from './address.ts';
 import { countOf, type ListedJob, pageOf } from './calls.ts';
@@ -158,8 +158,7 @@ function Toolbar({
 
 function List({ queue, state, tenant }: ListProps) {
   const w = words.value;
-  const [cursors, setCursors] = useRemembered<readonly string[]>(`${state} jobs`, []);
-  const from = cursors.at(-1) ?? '';
+  const { after: from = '', pager } = usePages<string>(`${state} jobs`);
   const read = usePaced((signal) => pageOf(queue, { state, tenant }, from, pageSize, signal), 1_500, [from]);
   const { jobs = [], cursor: next } = read.value ?? {};
   return (
@@ -176,10 +175,7 @@ function List({ queue, state, tenant }: ListProps) {
       {(from || next) && (
         <div class="panel-head paging">
           <span class="note">{state === 'dead' ? w.byDeath : w.byId}</span>
-          <span class="job-buttons">
-            <PageButton label={w.previous} to={!!from && cursors.slice(0, -1)} onTurn={setCursors} />
-            <PageButton label={w.next} to={!!next && next !== from && [...cursors, `${next}`]} onTurn={setCursors} />
-          </span>
+          {pager(next)}
         </div>
       )}
     </>

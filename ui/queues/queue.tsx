@@ -4,7 +4,7 @@ import type { GroupSummary } from '../../client/index.ts';
 import { prefixOf } from '../../database/schema/jobNames.ts';
 import { Outcome } from '../actions.tsx';
 import { place } from '../address.ts';
-import { useList } from '../api.ts';
+import { listStreams, useList } from '../api.ts';
 import { Action } from '../consumers/actions.tsx';
 import { Progress } from '../consumers/parts.tsx';
 import { linkTo } from '../messages/address.ts';
@@ -20,7 +20,7 @@ import { isBeingDeleted, runsQueue } from './jobs.ts';
 import { QueueState, WithoutStates, words } from './parts.tsx';
 import { statusOf } from './reads.ts';
 import { JobSearch } from './search.tsx';
-import { listStreams, seesGroupOf } from './streams.ts';
+import { seesGroupOf } from './streams.ts';
 import { Tenants } from './tenants.tsx';
 
 export function Queue({ name }: { readonly name: string }) {
@@ -31,7 +31,8 @@ export function Queue({ name }: { readonly name: string }) {
   const isDeleting = !!group && isBeingDeleted(group);
   const isReadable = seesGroupOf(name);
   const hasNoGroup = !!listed.value && !group && isReadable;
-  const streams = usePolled(async (signal) => (hasNoGroup ? listStreams({ prefix, limit: 1 }, signal) : undefined), {
+  const query = { prefix, limit: 1 };
+  const streams = usePolled(async (signal) => (hasNoGroup ? listStreams({ query, signal }) : undefined), {
     pauseMs: () => 3_000,
     inputs: [hasNoGroup],
   }).value;

@@ -3,13 +3,15 @@
 import { useState } from 'preact/hooks';
 import { keyOf, streamOf } from '../../database/schema/jobNames.ts';
 import { may } from '../access.ts';
+import { listStreams } from '../api.ts';
 import { queueLink } from '../consumers/kinds.ts';
 import { Progress } from '../consumers/parts.tsx';
+import { SearchBox } from '../controls.tsx';
 import { usePolled } from '../usePolled.ts';
 import { findDeadIds } from './calls.ts';
 import { idOf } from './jobs.ts';
 import { JobLink, words } from './parts.tsx';
-import { listStreams, seesGroupOf } from './streams.ts';
+import { seesGroupOf } from './streams.ts';
 
 const shownJobs = 20;
 /** A search makes a call for each queue, so it waits until the user has stopped typing. */
@@ -19,8 +21,8 @@ type Found = { readonly queue: string; readonly id: string };
 
 async function find(queue: string, text: string, signal: AbortSignal): Promise<Found[]> {
   // Five of the lines may be the folders of the helper streams.
-  const lines = await listStreams({ prefix: streamOf(queue, text), delimiter: '/', limit: shownJobs + 6 }, signal);
-  const ids = lines.flatMap(({ stream }) => (stream ? keyOf(stream) : []));
+  const query = { prefix: streamOf(queue, text), delimiter: '/', limit: shownJobs + 6 } as const;
+  const ids = (await listStreams({ query, signal })).map(({ stream }) => keyOf(stream));
   // A dead job outlives its stream.
   const deadIds = text && may(`read=dead/${queue}`) ? await findDeadIds(queue, text, shownJobs + 1, signal) : [];
   return [...new Set([...ids, ...deadIds])].map((id) => ({ queue, id }));
@@ -52,13 +54,7 @@ export function JobSearch({ queues, listsAll }: { readonly queues: readonly stri
     <section class="panel job-search" aria-label={w.findJob}>
       <form class="panel-head" onSubmit={open}>
         <h3>{w.findJob}</h3>
-        <input
-          type="search"
-          aria-label={w.jobId}
-          placeholder={w.jobId}
-          maxLength={255}
-          onInput={({ currentTarget }) => setText(idOf({ id: currentTarget.value.trim() }) ?? '')}
-        />
+        <SearchBox label={w.jobId} onSearch={(typed) => setText(idOf({ id: typed.trim() }) ?? '')} />
       </form>
       {read.error && <Progress {...read} />}
       {jobs?.length === 0 && searched.length > 0 && <p class="faint">{text ? w.noMatch : w.noJobs}</p>}

@@ -1,6 +1,8 @@
 /** How much of each limit a queue or a group uses, and the tenants that lag most. */
+
 import type { GroupStatus, LimitStatus, TenantStatus } from '../../client/index.ts';
 import { Action } from '../consumers/actions.tsx';
+import { Fact } from '../controls.tsx';
 import { format } from '../preferences.ts';
 import { Table } from '../table.tsx';
 import { spanOf, Text, words } from './parts.tsx';
@@ -83,20 +85,14 @@ export function Tenants({ status }: { readonly status: GroupStatus }) {
       {limit && (
         <dl class="job-counts">
           {limit.concurrency && (
-            <div>
-              <dt>{w.running}</dt>
-              <dd>
-                <Use used={status.leased} of={limit.concurrency} />
-              </dd>
-            </div>
+            <Fact label={w.running}>
+              <Use used={status.leased} of={limit.concurrency} />
+            </Fact>
           )}
           {limit.rate && (
-            <div>
-              <dt>{w.startsIn(spanOf(limit.rate.per_ms))}</dt>
-              <dd>
-                <Use used={status.rate_used ?? 0} of={limit.rate.max} />
-              </dd>
-            </div>
+            <Fact label={w.startsIn(spanOf(limit.rate.per_ms))}>
+              <Use used={status.rate_used ?? 0} of={limit.rate.max} />
+            </Fact>
           )}
         </dl>
       )}

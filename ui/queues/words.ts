@@ -114,8 +114,6 @@ export const queueWords = dictionary(
     nextRun: 'Next run',
     every: (span: string) => `Every ${span}`,
     localTimes: (zone: string) => `Times are in your time zone, ${zone}.`,
-    previous: 'Previous',
-    next: 'Next',
     noSchedules: (seesAll: boolean) =>
       `There are no schedules${seesAll ? ' yet' : ' that your token may read'}. A schedule adds a job or a message again and again. To set one:`,
     fired: (time: string) => `Appended its message for ${time}`,
@@ -240,8 +238,6 @@ export const queueWords = dictionary(
     nextRun: 'Próxima ejecución',
     every: (span: string) => `Cada ${span}`,
     localTimes: (zone: string) => `Las horas están en tu zona horaria, ${zone}.`,
-    previous: 'Anteriores',
-    next: 'Siguientes',
     noSchedules: (seesAll: boolean) =>
       `${seesAll ? 'Aún no hay horarios' : 'No hay horarios que tu token pueda leer'}. Un horario añade un trabajo o un mensaje una y otra vez. Para crear uno:`,
     fired: (time: string) => `Añadió su mensaje previsto para: ${time}`,

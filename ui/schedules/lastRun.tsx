@@ -3,13 +3,14 @@
 import type { JobState } from '../../client/index.ts';
 import { isOutcome, type Outcome } from '../../client/stored.ts';
 import { keyOf, outcomeStates, streamOf } from '../../database/schema/jobNames.ts';
+import { listStreams } from '../api.ts';
 import { queueLink } from '../consumers/kinds.ts';
 import { format } from '../preferences.ts';
 import { lacksStates } from '../queues/calls.ts';
 import { viewOf } from '../queues/jobView.ts';
 import { failuresText, ReasonText, ShortValue, stateTones, Text, words } from '../queues/parts.tsx';
 import { type JobView, messagesOf } from '../queues/reads.ts';
-import { listStreams, seesGroupOf } from '../queues/streams.ts';
+import { seesGroupOf } from '../queues/streams.ts';
 import { lastRunIdOf } from './runs.ts';
 
 /** How many of a schedule's newest messages are read. */
@@ -35,7 +36,9 @@ async function findNewestRecord(queue: string, name: string, latestMs: number, s
   for (const backMs of lookBacksMs) {
     let newest: string | undefined;
     for (let after: string | undefined = prefix + new Date(latestMs - backMs).toISOString(); after;) {
-      const records: string[] = (await listStreams({ prefix, after, limit }, signal)).map(({ stream = '' }) => stream);
+      const records: string[] = (await listStreams({ query: { prefix, after, limit }, signal })).map(
+        ({ stream }) => stream,
+      );
       newest = records.findLast((record) => /^[\d-]+T[\d:.]+Z$/.test(record.slice(prefix.length))) ?? newest;
       after = records[limit - 1];
     }

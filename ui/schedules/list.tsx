@@ -4,6 +4,7 @@
  * For a queue's schedule, *Run now* is disabled while a run is unfinished. Runs that become due during that time count as waiting
  * jobs, until a worker skips them.
  */
+
 import { useState } from 'preact/hooks';
 import { errorCode } from '../../protocol/unknown.ts';
 import { may } from '../access.ts';
@@ -11,16 +12,17 @@ import { failure, type Result, success } from '../actions.tsx';
 import { send } from '../api.ts';
 import { confirm } from '../confirm.tsx';
 import { queueLink } from '../consumers/kinds.ts';
-import { PageButton, Progress } from '../consumers/parts.tsx';
+import { Progress } from '../consumers/parts.tsx';
+import { SearchBox } from '../controls.tsx';
 import { linkTo } from '../messages/address.ts';
 import { oneLine } from '../messages/rowWindow.ts';
 import { isReadOnly } from '../mounted.ts';
+import { usePages } from '../pages.tsx';
 import { format } from '../preferences.ts';
 import { spanOf, Text, words } from '../queues/parts.tsx';
 import { timeoutMs } from '../queues/streams.ts';
 import { Table } from '../table.tsx';
 import { usePolled } from '../usePolled.ts';
-import { useRemembered } from '../useRemembered.ts';
 import { LastRun, type Runs, runsOf } from './lastRun.tsx';
 import { ownerOf, runBodyOf, type Schedule, schedulesIn } from './runs.ts';
 
@@ -46,37 +48,21 @@ async function pageOf(
 /** With a `prefix`, this is a part of another page, and shows nothing if there is no schedule. */
 export function Schedules({ prefix = '' }: { readonly prefix?: string }) {
   const w = words.value;
-  /** The last schedule of each earlier page. */
-  const [ends, setEnds] = useRemembered<readonly Place[]>('schedules', []);
-  /** It is undefined until the user searches. From then on, the box stays even if the list is empty. */
-  const [text, setText] = useRemembered<string | undefined>('schedule search', undefined);
-  const search = (typed: string): void => {
-    setText(typed.trim());
-    setEnds([]);
-  };
-  const read = usePolled((signal) => pageOf(prefix, text ?? '', ends.at(-1), signal), {
+  const { contains, after, pager, search } = usePages<Place>('schedules');
+  const read = usePolled((signal) => pageOf(prefix, contains ?? '', after, signal), {
     pauseMs: () => pollMs,
-    inputs: [ends],
+    inputs: [contains, after],
   });
   if (!read.value) return prefix && !read.error ? null : <Progress {...read} />;
   const schedules = read.value.slice(0, pageRows);
-  if (schedules.length === 0 && ends.length === 0 && text === undefined && !read.error)
-    return prefix ? null : <HowToStart />;
+  // Once the user has searched, the box stays even if the list is empty.
+  if (schedules.length === 0 && !after && contains === undefined && !read.error) return prefix ? null : <HowToStart />;
   const last = read.value.length > pageRows && schedules.at(-1);
-  const isTurning = last && last.stream === ends.at(-1)?.stream && last.timer === ends.at(-1)?.timer;
-  const next = last && !isTurning && [...ends, { stream: last.stream, timer: last.timer }];
   return (
     <section class="panel schedules" aria-label={w.schedules}>
       <div class="panel-head">
         <h3>{w.schedules}</h3>
-        <input
-          type="search"
-          aria-label={w.findSchedule}
-          placeholder={w.findSchedule}
-          maxLength={255}
-          defaultValue={text}
-          onInput={({ currentTarget }) => search(currentTarget.value)}
-        />
+        <SearchBox label={w.findSchedule} initial={contains} onSearch={search} />
       </div>
       <Progress {...read} />
       <Table label={w.tableOf(w.schedules)} texts={[w.schedule, w.lastRun, w.nextRun]} numbers={[w.actions]}>
@@ -87,12 +73,7 @@ export function Schedules({ prefix = '' }: { readonly prefix?: string }) {
       <p class="note">
         {schedules.length > 0 ? w.localTimes(Intl.DateTimeFormat().resolvedOptions().timeZone) : w.noScheduleMatches}
       </p>
-      {(last || ends.length > 0) && (
-        <div class="panel-head paging">
-          <PageButton label={w.previous} to={ends.length > 0 && ends.slice(0, -1)} onTurn={setEnds} />
-          <PageButton label={w.next} to={next} onTurn={setEnds} />
-        </div>
-      )}
+      <p class="paging">{pager(last && { stream: last.stream, timer: last.timer })}</p>
     </section>
   );
 }

@@ -1,9 +1,12 @@
 /** The space-time page (after Lamport 1978): the diagram, its table view, the selected event's causal chain, and exports. */
+
 import { useSignal, useSignalEffect } from '@preact/signals';
 import type { AriaAttributes } from 'preact';
+import { Select } from '../controls.tsx';
 import { spoken, useSubscription } from '../live.ts';
 import { SendBox } from '../overview/sendBox.tsx';
 import { format, wordsOf } from '../preferences.ts';
+import type { AxisKind } from './axis.ts';
 import { Diagram, positionWords } from './diagram.tsx';
 import { maxRecorded } from './record.ts';
 import { ChainPanel, ExportPanel, Legend } from './side.tsx';
@@ -33,7 +36,7 @@ import { type Command, commandOf } from './viewing.ts';
 import { traceWords } from './words.ts';
 
 const everyMs = 200;
-const shares = [1, 16, 256, 4096] as const;
+const shares: readonly (number | 'auto')[] = ['auto', 1, 16, 256, 4096];
 
 /** Runs a keyboard command and announces the result, since screen readers cannot see the diagram. */
 function press(what: Command, nothing: string): void {
@@ -109,37 +112,24 @@ function Tools() {
 
 function Choices() {
   const w = wordsOf(traceWords);
-  const chosen = chosenOneOf.value;
+  const describeShare = (share: number | 'auto'): string =>
+    share === 'auto' ? w.auto : share === 1 ? w.allShown : w.oneOf(format.value.count(share));
   return (
     <div class="row choices">
-      <label>
-        {w.axis}{' '}
-        <select
-          value={axis.value}
-          onChange={({ currentTarget }) => {
-            axis.value = currentTarget.value === 'wall' ? 'wall' : 'lamport';
-          }}
-        >
-          <option value="lamport">{w.lamport}</option>
-          <option value="wall">{w.wall}</option>
-        </select>
-      </label>
-      <label>
-        {w.sampling}{' '}
-        <select
-          value={chosen ?? 'auto'}
-          onChange={({ currentTarget }) => {
-            chosenOneOf.value = currentTarget.value === 'auto' ? null : Number(currentTarget.value);
-          }}
-        >
-          <option value="auto">{w.auto}</option>
-          {shares.map((share) => (
-            <option key={share} value={share}>
-              {share === 1 ? w.allShown : w.oneOf(format.value.count(share))}
-            </option>
-          ))}
-        </select>
-      </label>
+      <Select<AxisKind>
+        label={w.axis}
+        value={axis.value}
+        choices={['lamport', 'wall']}
+        textOf={(kind) => w[kind]}
+        onChoose={(kind) => (axis.value = kind)}
+      />
+      <Select
+        label={w.sampling}
+        value={chosenOneOf.value ?? 'auto'}
+        choices={shares}
+        textOf={describeShare}
+        onChoose={(share) => (chosenOneOf.value = share === 'auto' ? null : share)}
+      />
     </div>
   );
 }

@@ -5,11 +5,12 @@ import { may, readablePrefixes } from '../access.ts';
 import { actionCount } from '../actions.tsx';
 import { useList } from '../api.ts';
 import { type Worker, workersOf, workflowLink } from '../consumers/kinds.ts';
-import { PageButton, Progress } from '../consumers/parts.tsx';
+import { Progress } from '../consumers/parts.tsx';
+import { SearchBox } from '../controls.tsx';
+import { usePages } from '../pages.tsx';
 import { format } from '../preferences.ts';
 import { Table } from '../table.tsx';
 import { usePolled } from '../usePolled.ts';
-import { useRemembered } from '../useRemembered.ts';
 import { Buttons, Helpers, Status, slowMs, words } from './parts.tsx';
 import { type Glance, type InstancePage, maxRows, readInstances } from './reading.ts';
 import { stateText, tasksOf, textOf } from './steps.ts';
@@ -166,9 +167,7 @@ export function OneWorkflow({ name }: { readonly name: string }) {
 
 function Instances({ name, prefix }: { readonly name: string; readonly prefix: string }) {
   const w = words.value;
-  /** `ends` has the last stream of each earlier page. */
-  const [{ contains, ends }, setPlace] = useRemembered('instances', { contains: '', ends: [] as readonly string[] });
-  const after = ends.at(-1) ?? '';
+  const { contains = '', after = '', pager, search } = usePages<string>('instances');
   const read = usePolled<InstancePage>(
     (signal, before) => readInstances(name, { prefix, contains, after }, signal, before),
     {
@@ -178,20 +177,11 @@ function Instances({ name, prefix }: { readonly name: string; readonly prefix: s
     },
   );
   const rows = read.value?.rows ?? [];
-  const last = read.value?.hasMore && rows.at(-1)?.listed.stream;
-  const turnTo = (to: readonly string[]): void => setPlace({ contains, ends: to });
   return (
     <section class="panel instances">
       <div class="panel-head">
         <h3>{w.instances}</h3>
-        <input
-          type="search"
-          aria-label={w.searchById}
-          placeholder={w.searchById}
-          maxLength={150}
-          defaultValue={contains}
-          onInput={({ currentTarget }) => setPlace({ contains: currentTarget.value.trim(), ends: [] })}
-        />
+        <SearchBox label={w.searchById} initial={contains} onSearch={search} />
       </div>
       <Progress {...read} />
       {read.value && rows.length === 0 && <p class="faint">{w.noInstances}</p>}
@@ -202,12 +192,7 @@ function Instances({ name, prefix }: { readonly name: string; readonly prefix: s
           ))}
         </Table>
       )}
-      {(last || ends.length > 0) && (
-        <p class="paging">
-          <PageButton label={w.previous} to={ends.length > 0 && ends.slice(0, -1)} onTurn={turnTo} />{' '}
-          {w.page(ends.length + 1)} <PageButton label={w.next} to={!!last && [...ends, last]} onTurn={turnTo} />
-        </p>
-      )}
+      <p class="paging">{pager(read.value?.hasMore && rows.at(-1)?.listed.stream)}</p>
     </section>
   );
 }

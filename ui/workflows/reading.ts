@@ -17,7 +17,7 @@ import {
   taskStreamOf,
 } from '../../client/workflows/inspection.ts';
 import { may } from '../access.ts';
-import { list, listStreams } from '../api.ts';
+import { findStream, list, listStreams } from '../api.ts';
 import { log } from '../log.ts';
 import { structureIn } from './machine.ts';
 import { type Step, stepsOf, type Task, tasksOf } from './steps.ts';
@@ -32,11 +32,6 @@ const instancesOf = (name: string): Instances =>
   new Instances(sourceOf(log), name, () => {
     throw mismatch('its newest events have no record yet');
   });
-
-export async function listedAs(stream: string, signal: AbortSignal): Promise<ListedStream | undefined> {
-  const [first] = await listStreams({ query: { prefix: stream, limit: 1 }, signal, timeoutMs });
-  return first?.stream === stream ? first : undefined;
-}
 
 type Position = GroupPosition & { readonly isGroupPaused: boolean };
 
@@ -131,7 +126,7 @@ export async function readDetail(
   before?: Detail | null,
 ): Promise<Detail | null> {
   const stream = `${name}/${id}`;
-  const listed = await listedAs(stream, signal);
+  const listed = await findStream(stream, signal, timeoutMs);
   if (!listed) return null;
   const known = before?.listed.id === listed.id ? before : undefined;
   const isSame = known?.listed.tail === listed.tail;
@@ -165,7 +160,7 @@ export async function readStructure(
 ): Promise<Published> {
   const stream = structureStreamOf(name, version);
   if (!may(`read:${stream}`)) return { structure: 'forbidden' };
-  const listed = await listedAs(stream, signal);
+  const listed = await findStream(stream, signal, timeoutMs);
   if (!listed) return { structure: 'unpublished' };
   const mark = `${listed.id} ${listed.tail}`;
   if (before?.mark === mark) return before;

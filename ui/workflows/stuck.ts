@@ -4,10 +4,11 @@
  * Reading all instances would take too long. A stuck one leaves a trace in the table: failures in one of the two groups, or a timer in the
  * stream of a task that has asked for a retry. So only those *suspects* are read.
  */
+
 import type { GroupPosition } from '../../client/index.ts';
 import { instanceStreamOf } from '../../client/workflows/inspection.ts';
-import { call } from '../api.ts';
-import { type Glance, glanceAt, listedAs, maxRows, timeoutMs } from './reading.ts';
+import { call, findStream } from '../api.ts';
+import { type Glance, glanceAt, maxRows, timeoutMs } from './reading.ts';
 import { minTries, retriedTasksOf } from './retriedTasks.ts';
 import { hasEnded, standingOf, tasksOf } from './steps.ts';
 
@@ -48,7 +49,7 @@ export async function findStuck(name: string, signal: AbortSignal, before?: Stuc
   ]);
 
   const read = async (stream: string): Promise<StuckInstance[]> => {
-    const listed = stream.startsWith(`${name}/`) && (await listedAs(stream, signal));
+    const listed = stream.startsWith(`${name}/`) && (await findStream(stream, signal, timeoutMs));
     return listed ? [{ ...(await glanceAt(name, listed, signal, known.get(stream))), error: errors.get(stream) }] : [];
   };
   const instances = (await Promise.all([...chosen].sort().map(read))).flat().filter(isStuck);

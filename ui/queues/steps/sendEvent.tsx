@@ -1,14 +1,13 @@
 /** The form that sends a job an event, and the events that no wait has taken. */
 
 import { useState } from 'preact/hooks';
-import { call, keyFor, type StreamSource, sourceOf } from '../../../client/raw.ts';
 import { streamOf } from '../../../database/schema/jobNames.ts';
 import { stepLimits } from '../../../database/schema/stepEntries.ts';
 import { errorCode } from '../../../protocol/unknown.ts';
 import { may } from '../../access.ts';
 import { actionCount, failure, type Result, success } from '../../actions.tsx';
 import { confirm } from '../../confirm.tsx';
-import { log } from '../../log.ts';
+import { write } from '../../log.ts';
 import { bytesIn, oneLine } from '../../messages/rowWindow.ts';
 import { isReadOnly } from '../../mounted.ts';
 import { cut } from '../jobs.ts';
@@ -47,8 +46,7 @@ function problemOf({ event, data }: Draft): string | undefined {
 async function post(queue: string, id: string, { event, data, eventId }: Draft): Promise<void> {
   const fields = JSON.stringify({ id, event, event_id: eventId });
   const encoded = data.trim() ? `${fields.slice(0, -1)},"data":${data}}` : fields;
-  const source = sourceOf<StreamSource>(log);
-  await call(source, 'POST /v1/queues/:name/send', { params: { name: queue }, encoded, key: keyFor(source) }, {});
+  await write('POST /v1/queues/:name/send', { params: { name: queue }, encoded });
 }
 
 interface SendProps extends JobSteps {

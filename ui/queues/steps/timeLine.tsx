@@ -1,5 +1,7 @@
 /** A job's steps on a timeline. Each row opens to show the step's times, its whole result or error, and its children. */
+
 import { useState } from 'preact/hooks';
+import { SearchBox } from '../../controls.tsx';
 import { LongText } from '../../longText.tsx';
 import { format } from '../../preferences.ts';
 import { Count } from '../../table.tsx';
@@ -39,12 +41,7 @@ export function StepTimeLine({ job, steps }: { readonly job: ShownJob; readonly 
         </h3>
         {steps.length > pageSize && (
           <>
-            <input
-              type="search"
-              aria-label={w.stepName}
-              placeholder={w.stepName}
-              onInput={({ currentTarget }) => setText(currentTarget.value)}
-            />
+            <SearchBox label={w.stepName} onSearch={setText} />
             <select aria-label={w.stepState} onChange={({ currentTarget }) => setState(currentTarget.value)}>
               <option value="">{w.allSteps}</option>
               <option value="waiting">{hasEnded ? w.step_abandoned : w.step_waiting}</option>
