@@ -16,7 +16,7 @@ const requiredFormat = 10;
 const refuseMs = 5_000;
 
 export const tooOld = (outcome?: Outcome): LogError =>
-  new LogError('FORMAT_TOO_OLD', `the cluster is too old for this library, which needs log format ${requiredFormat}`, {
+  new LogError('FORMAT_TOO_OLD', 'the nodes or their log format are too old for this library', {
     outcome,
     hint: 'Update all nodes, and run "distributed-log upgrade" first.',
   });
