@@ -6,12 +6,12 @@
  */
 import type { JobOptions, RunningJob } from '../../client/node.ts';
 import { pause, untilTrue } from '../support/waiting.ts';
-import { leftJobs } from './embeddedJobs.ts';
+import { leftJobs, todaysPackage } from './embeddedJobs.ts';
 
 const [url = '', dir = '', mode] = process.argv.slice(2);
 const { openLog }: typeof import('../../server/index.ts') = await import(url);
 const { PermanentFailure, RetryLater }: typeof import('../../client/node.ts') = await import(
-  new URL('client.mjs', url).href
+  new URL(url === todaysPackage.href ? '../client/node.ts' : 'client.mjs', url).href
 );
 // Attempts store their stacks, which would put this machine's paths into saved data.
 Error.stackTraceLimit = 0;

@@ -1,6 +1,7 @@
 /**
  * A cluster moves from the last release to this build, partly back, and forward again, while clients write and read at every node. An
- * application runs too, with the library of that release beside the current one. The release also leaves jobs in every state.
+ * application runs too, with the library of that release beside the current one. The release also leaves jobs and steps in every
+ * state, which go on after `upgrade` has enabled the new log format.
  */
 
 import { readFileSync } from 'node:fs';
@@ -9,6 +10,7 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect } from '../../client/node.ts';
+import { floorFormat, newestFormat } from '../../protocol/formats/logFormats.ts';
 import { lastRelease, libraryOf } from '../../tools/harness/releases.ts';
 import { run } from '../command/running.ts';
 import { isDone } from '../history/facts.ts';
@@ -16,7 +18,7 @@ import { succeeds, urlsOf } from '../support/operator.ts';
 import { printNote, type RealCluster, type RealNode, withCluster } from '../support/realCluster.ts';
 import { isSoak } from '../support/seeds.ts';
 import { createGroup } from '../support/shopLoad.ts';
-import { allIsWell, type Clients, remembersStarts, showsAll, startClients } from '../support/upgrade.ts';
+import { agreedFormat, allIsWell, type Clients, remembersStarts, showsAll, startClients } from '../support/upgrade.ts';
 import { Application } from '../support/upgradeApplication.ts';
 import { Backlog } from '../support/upgradeBacklog.ts';
 import { drain, ok } from '../support/wholeReads.ts';
@@ -150,6 +152,9 @@ Upgrade(`from ${lastRelease}, back to it and forward again loses and duplicates 
       await Promise.all([cluster.leads(3), backlog.isUnchanged()]);
     }
 
+    assert.is(await agreedFormat(cluster.node(3)), floorFormat);
+    await succeeds(cluster.nodes, ['upgrade', '--yes']);
+    assert.is(await agreedFormat(cluster.node(3)), newestFormat);
     await Promise.all([clients.served(20), application.served(workPerMixture), backlog.finish()]);
     const startCount = [...starts.values()].reduce((sum, count) => sum + count);
     await allIsWell(cluster, await clients.stop(), startCount);

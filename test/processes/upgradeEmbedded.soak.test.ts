@@ -6,7 +6,8 @@
 import { readFileSync } from 'node:fs';
 import * as assert from 'uvu/assert';
 import type { Log } from '../../client/node.ts';
-import { floorFormat } from '../../protocol/formats/logFormats.ts';
+import * as xstate from '../../client/xstate.ts';
+import { floorFormat, newestFormat } from '../../protocol/formats/logFormats.ts';
 import { accessFileIn } from '../../server/embedded/access.ts';
 import { lastRelease, libraryOf, refusedRelease, unpackEmbedded } from '../../tools/harness/releases.ts';
 import { all, failureOf } from '../client/outcomes.ts';
@@ -20,7 +21,9 @@ import {
 } from '../formats/embeddedJobs.ts';
 import { embeddedSuite } from '../server/embedded/world.ts';
 import { folderMib, leaveGarbage, shrinks } from '../support/upgradeGarbage.ts';
+import { checkoutMachine } from '../support/upgradeMachines.ts';
 import { finishPausedQueue, leavePausedQueue } from '../support/upgradePausedQueue.ts';
+import { StepBacklog } from '../support/upgradeSteps.ts';
 import { untilTrue } from '../support/waiting.ts';
 
 const test = embeddedSuite('an upgrade of openLog');
@@ -95,8 +98,40 @@ async function finishesLoad(log: Log, programs: readonly Program[]): Promise<voi
     assert.ok((places.get(value.replace('second', 'first')) as number) <= place, `${value} has overtaken`);
 }
 
+/** The keys of the tasks that have run, by instance and task. */
+type TaskKeys = Map<string, Set<string>>;
+
+/** If `isStuck`, the task `charge` never ends. */
+function workOnCheckouts(library: typeof xstate, log: Log, keys: TaskKeys, isStuck: boolean) {
+  const machine = checkoutMachine(async (task, id, args) => {
+    keys.getOrInsert(`${id} ${task}`, new Set()).add(library.taskOf(args).key);
+    return isStuck && task === 'charge' ? new Promise(() => {}) : task;
+  });
+  const checkouts = library.workflows(log, 'checkouts', machine, { version: 'v1' });
+  checkouts.work();
+  return checkouts;
+}
+
+/** Leaves one instance that waits for an event, and one in the middle of a task. */
+async function leaveCheckouts(library: typeof xstate, log: Log): Promise<TaskKeys> {
+  const keys: TaskKeys = new Map();
+  const checkouts = workOnCheckouts(library, log, keys, true);
+  for (const id of ['idle', 'busy']) await checkouts.start(id, id);
+  await checkouts.send('busy', { type: 'pay' });
+  await untilTrue('the task to begin', () => keys.has('busy charge'));
+  return keys;
+}
+
+async function finishesCheckouts(log: Log, keys: TaskKeys): Promise<void> {
+  const checkouts = workOnCheckouts(xstate, log, keys, false);
+  await checkouts.send('idle', { type: 'pay' });
+  for (const id of ['idle', 'busy'])
+    assert.equal(await checkouts.result(id, { timeoutMs: 90_000 }), ['reserve', 'wait', 'charge']);
+  for (const [task, { size }] of keys) assert.is(size, 1, `${task} must keep its key`);
+}
+
 test(`from ${lastRelease} in a shared folder under load loses and duplicates nothing`, async (world) => {
-  const { dir, parent, open } = world;
+  const { dir, parent, open, command } = world;
   const access = (): { host: string; url: string; token: string } =>
     JSON.parse(readFileSync(accessFileIn(dir), 'utf8'));
   const isOwner = ({ pid }: Program): boolean => Number.parseInt(access().host, 10) === pid;
@@ -111,8 +146,12 @@ test(`from ${lastRelease} in a shared folder under load loses and duplicates not
   };
 
   const oldLog = await old.openLog({ dir });
+  const oldLibrary = await libraryOf(lastRelease);
+  const steps = new StepBacklog(oldLibrary);
   await leavePausedQueue(oldLog);
-  await oldLog.close();
+  await steps.create(oldLog);
+  const taskKeys = await leaveCheckouts(oldLibrary, oldLog);
+  await oldLog.close({ timeoutMs: 0 });
   await (await startProgram(oldPackage, dir, 'leave')).kill();
 
   try {
@@ -124,23 +163,40 @@ test(`from ${lastRelease} in a shared folder under load loses and duplicates not
       [todaysPackage, 'SIGKILL'],
     ] as const;
     for (const [url, signal] of deploy) {
+      // The current library cannot add jobs through an old owner, so only the way back has both releases at once.
+      if (url === todaysPackage) await owner.kill(signal);
       const next = await start(url);
-      await served(owner);
-      await owner.kill(signal);
+      if (url === oldPackage) {
+        await served(owner);
+        await owner.kill(signal);
+      }
       await served(next);
       assert.ok(isOwner(next));
       owner = next;
     }
+
+    // The format changes under load, and the next owner recovers from a crash in it.
+    const next = await start(todaysPackage);
+    assert.match((await command(['status'])).out, new RegExp(`format ${floorFormat}`, 'i'));
+    const { code, out, err } = await command(['upgrade', '--yes', '--json']);
+    assert.is(code, 0, err);
+    assert.equal(JSON.parse(out), { format: newestFormat });
+    await served(owner, next);
+    await owner.kill();
+    await served(next);
   } finally {
     await Promise.all(programs.map((program) => program.kill()));
   }
 
+  assert.match((await failureOf(old.openLog({ dir }))).message, 'written by a newer version');
   const log = await open({ shared: true });
   await finishesLoad(log, programs);
+  await steps.finish(log, { hasLostWorker: true });
+  await finishesCheckouts(log, taskKeys);
   log.queue<string>('mails').work(({ value, attach }) => attach({ stream: 'sent', values: [value] }));
   await finishesJobs(log);
   const { url, token } = access();
-  const oldClient = (await libraryOf(lastRelease)).connect(url, { auth: token });
+  const oldClient = oldLibrary.connect(url, { auth: token });
   await finishPausedQueue(log, oldClient).finally(() => oldClient.close({ timeoutMs: 0 }));
 });
 

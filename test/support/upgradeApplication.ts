@@ -262,9 +262,9 @@ export class Application {
     await Promise.all(this.#loops);
     const log = this.#connect({ connect });
     await this.#until('the groups to catch up', async () => (await log.listGroups()).every(({ lag }) => lag === 0));
-    // Only these two have jobs that are meant to die.
+    // Only these have jobs that are meant to die.
     for (const { stream } of await log.listStreams({ prefix: 'dead/' }))
-      assert.match(stream, /^dead\/(?:mails|backlog)$/);
+      assert.match(stream, /^dead\/(?:mails|backlog|voyages)$/);
     for (const check of this.#checks) await check();
     for (const node of this.#nodes) await this.#checkStreams(node);
     await this.close();

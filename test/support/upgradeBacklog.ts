@@ -8,6 +8,7 @@ import type { libraryOf } from '../../tools/harness/releases.ts';
 import { all } from '../client/outcomes.ts';
 import { aGate } from '../client/workers/workers.ts';
 import { finishPausedQueue, leavePausedQueue } from './upgradePausedQueue.ts';
+import { StepBacklog } from './upgradeSteps.ts';
 import { untilTrue } from './waiting.ts';
 
 const hourMs = 3_600_000;
@@ -46,6 +47,7 @@ export class Backlog {
   readonly #log: Log<string>;
   readonly #oldQueue: Queue<string, string>;
   readonly #queue: Queue<string, string>;
+  readonly #steps: StepBacklog;
   readonly #names: string[] = [];
   readonly #running: string[] = [];
   readonly #gate = aGate();
@@ -60,6 +62,7 @@ export class Backlog {
     this.#log = connect(urls);
     this.#oldQueue = this.#oldLog.queue('backlog');
     this.#queue = this.#log.queue('backlog');
+    this.#steps = new StepBacklog(oldLibrary);
   }
 
   /** Call this while all nodes run the old release. */
@@ -83,7 +86,7 @@ export class Backlog {
       await this.#addJob(`waiting-behind-${fate}`, { sequence: `${fate}-sequence` });
     for (const id of uniqueJobs)
       await this.#addJob(id, { unique: id, ...(fateOf(id) === 'delayed' && { afterMs: hourMs }) });
-    await leavePausedQueue(this.#oldLog);
+    await Promise.all([leavePausedQueue(this.#oldLog), this.#steps.create(this.#oldLog)]);
 
     const before = await this.#look(this.#oldQueue);
     for (const { id, state } of before) assert.is(state, stateByFate[fateOf(id)], id);
@@ -94,7 +97,7 @@ export class Backlog {
   async isUnchanged(): Promise<void> {
     for (const queue of [this.#oldQueue, this.#queue])
       for (const [i, job] of (await this.#look(queue)).entries()) assert.equal(job, this.#before[i], job.id);
-    await this.#keepsUniqueKeys(this.#oldQueue);
+    await Promise.all([this.#keepsUniqueKeys(this.#oldQueue), this.#steps.isUnchanged(this.#log)]);
   }
 
   async #keepsUniqueKeys(queue: Queue<string, string>): Promise<void> {
@@ -136,7 +139,7 @@ export class Backlog {
       const job = await queue.add('again', { unique, afterMs: hourMs });
       assert.ok(job.isNew && (await job.cancel()), `the key ${unique} is still held`);
     }
-    await finishPausedQueue(this.#log, this.#oldLog);
+    await Promise.all([finishPausedQueue(this.#log, this.#oldLog), this.#steps.finish(this.#log)]);
   }
 
   async close(): Promise<void> {
