@@ -17,11 +17,11 @@ type Log = ReturnType<typeof connect>;
 type Events = { approved: string; tipped: string };
 type Job = StepJob<string, Events>;
 /** Whether the code runs before the data is saved, or after it has been opened. */
-type Time = 'before' | 'after';
+export type Time = 'before' | 'after';
 
 /** The default worker would put the name of the machine into the saved data. A lease that no worker has received must end soon. */
-const settings = { worker: 'w1', leaseMs: 15_000, onFailed: () => {} };
-const patience = { timeoutMs: 30_000 };
+export const settings = { worker: 'w1', leaseMs: 15_000, onFailed: () => {} };
+export const patience = { timeoutMs: 30_000 };
 
 export const tripsOf = (log: Log, name: string) => stepQueue<string, unknown[], Events>(log, `${name}-trips`);
 /** The children of the trips. */
@@ -113,7 +113,7 @@ const statesOf = async (queue: ReturnType<Log['queue']>): Promise<Record<string,
   Object.fromEntries((await all(queue.jobs())).map(({ value, status }) => [value, status.state]));
 
 /** Waits until the queue has exactly these jobs, by their values. */
-async function reachesStates(log: Log, queue: string, expected: Record<string, string>): Promise<void> {
+export async function reachesStates(log: Log, queue: string, expected: Record<string, string>): Promise<void> {
   const look = (): Promise<Record<string, string>> => statesOf(log.queue(queue));
   await untilTrue(`the states in ${queue}`, async () => isDeepStrictEqual(await look(), expected)).catch(async () =>
     assert.equal(await look(), expected, queue),

@@ -195,10 +195,12 @@ export async function hasFormat9(node: RealNode, log: Log, name: string, saved?:
 }
 
 /** Call this when the delays have passed. Asserts that each unfinished job and task runs once, and that a new run replaces only the old run. */
-export async function finishesFormat9(log: Log, name: string, isBackup: boolean): Promise<void> {
+export async function finishesFormat9(log: Log, name: string, isBackup: boolean, format: number): Promise<void> {
+  // From format 11, the worker of the first run has reset the queue's limits, because it omits them. So that run stays.
+  const kept = format >= 11 ? ['job', 'run-1', 'run-2'] : ['job', 'run-2'];
   await Promise.all([
     finishesParcels(log, name, isBackup),
-    runOnce(log, name, 'run-2', ['job', 'run-2']),
+    runOnce(log, name, 'run-2', kept),
     finishesReturns(log, name),
   ]);
 }

@@ -27,6 +27,9 @@
  *
  * `10` was written by version 0.13.0. It adds compacted and merged segments, short-lived keys, and jobs with steps that are parked. Its
  * archive begins with compacted batches. usesOfFormat10.ts lists all that is new in it.
+ *
+ * `11` was written by version 0.14.0. It adds output, restarts, families, quotas and offsets that a restore has skipped, as
+ * usesOfFormat11.ts lists. `11/rebased` is an archive with a base.
  */
 
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
@@ -50,9 +53,11 @@ import { finishesQueue, finishesWorkflow, hasQueue, hasWorkflow } from './applic
 import { finishesRefund, finishesReports, hasReports } from './applicationOfFormat8.ts';
 import { finishesFormat9, hasFormat9 } from './applicationOfFormat9.ts';
 import { finishesFormat10, regainsKey } from './applicationOfFormat10.ts';
+import { finishesFormat11 } from './applicationOfFormat11.ts';
 import { finishesJobs, hasEndedLease } from './embeddedJobs.ts';
 import { folderOf, unpacked, unpackFolder } from './folders.ts';
 import { readRecording, resetClock, setClockAfter, withSavedArchive } from './opening.ts';
+import { restoresRebasedArchive } from './rebasedArchive.ts';
 import {
   dueAfterMs,
   exchange,
@@ -66,6 +71,7 @@ import {
   withParkedState,
 } from './recording.ts';
 import { missingUses, usesOfBatches, usesOfFiles } from './usesOfFormat10.ts';
+import { missingUsesOfFormat11 } from './usesOfFormat11.ts';
 
 const Formats = suite('stored data of earlier releases');
 
@@ -261,12 +267,14 @@ async function continuesFormat7(node: RealNode, recording: Recording): Promise<v
   }
 }
 
-/** Adds the checks of formats 8 to 10, if the recording has their queues, around those of format 7, which let the time pass. */
+/** Adds the checks of formats 8 to 11, if the recording has their queues, around those of format 7, which let the time pass. */
 async function continuesApplications(node: RealNode, recording: Recording, { isBackup = false } = {}): Promise<void> {
   const log = connect(urlsOf([node]));
   const reports = Object.entries(recording.reports ?? {});
   const parcels = Object.entries(recording.parcels ?? {});
   const unstarted = Object.entries(recording.unstartedReceipts ?? {});
+  const { format } = recording.settings;
+  const partsOfFormat11 = format >= 11 ? parts : [];
   try {
     if (!isBackup) for (const [name, receipt] of unstarted) await regainsKey(node, log, name, receipt);
     for (const [name, saved] of parcels) await hasFormat9(node, log, name, isBackup ? undefined : saved);
@@ -274,8 +282,9 @@ async function continuesApplications(node: RealNode, recording: Recording, { isB
     await continuesFormat7(node, recording);
     await Promise.all([
       ...reports.flatMap(([name]) => [finishesReports(node, log, name), finishesRefund(log, name)]),
-      ...parcels.map(([name]) => finishesFormat9(log, name, isBackup)),
+      ...parcels.map(([name]) => finishesFormat9(log, name, isBackup, format)),
       ...unstarted.map(([name]) => finishesFormat10(log, name)),
+      ...partsOfFormat11.map((name) => finishesFormat11(log, name, isBackup)),
     ]);
   } finally {
     await log.close({ timeoutMs: 0 });
@@ -337,7 +346,7 @@ function preservedIn(path: string): unknown[] {
   });
 }
 
-const recordedVersions = [5, 6, 7, 8, 9, 10];
+const recordedVersions = [5, 6, 7, 8, 9, 10, 11];
 
 for (const version of recordedVersions) {
   const recording = readRecording(version);
@@ -348,6 +357,7 @@ for (const version of recordedVersions) {
       const node = withSavedArchive(cluster, version);
       unpackFolder(join(folderOf(version), '1'), node.dataDir);
       if (version >= 10) assert.equal(missingUses(node.dataDir, [...usesOfFiles, ...usesOfBatches]), []);
+      if (version >= 11) assert.equal(missingUsesOfFormat11(node.dataDir), []);
       cluster.start();
       await cluster.ready();
       await becomesReady(node);
@@ -440,6 +450,8 @@ for (const version of endsOf(recordedVersions)) {
   });
 }
 
+Formats('an archive in which a base has replaced chunks restores all that is live', () => restoresRebasedArchive(11));
+
 async function continuesEmbedded(version: number): Promise<void> {
   const dir = mkdtempSync(join(tmpdir(), 'embedded-'));
   unpackFolder(join(folderOf(version), 'embedded'), dir);
@@ -456,7 +468,7 @@ async function continuesEmbedded(version: number): Promise<void> {
 
 // Each folder waits some seconds for its lease, so they open side by side.
 Formats('each folder of openLog ends the lease of the opening that is gone, and runs each job once', async () => {
-  await Promise.all([9, 10].map(continuesEmbedded));
+  await Promise.all([9, 10, 11].map(continuesEmbedded));
 });
 
 Formats.run();

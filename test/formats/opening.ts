@@ -5,8 +5,11 @@ import type { RealCluster, RealNode } from '../support/realCluster.ts';
 import { folderOf, unpacked, unpackFolder } from './folders.ts';
 import { dueAfterMs, type Recording } from './recording.ts';
 
+/** The time that is left until a step's next try is no stored data. */
+const withoutCountdown = (name: string, value: unknown): unknown => (name === 'retry_in_ms' ? undefined : value);
+
 export const readRecording = (version: number): Recording =>
-  JSON.parse(String(unpacked(join(folderOf(version), 'recording.json'))));
+  JSON.parse(String(unpacked(join(folderOf(version), 'recording.json'))), withoutCountdown);
 
 const { now } = Date;
 

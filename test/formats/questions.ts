@@ -1,5 +1,6 @@
 /** The requests whose responses save.ts records, so that every later release can be asked the same. */
 import { savedTrips } from './applicationOfFormat10.ts';
+import { savedAnswers } from './applicationOfFormat11.ts';
 import type { Exchange } from './recording.ts';
 
 export const streams = [
@@ -24,8 +25,9 @@ const otherGroups = [
   ...['mails', 'reports', 'deliveries', 'deliveries.tasks'],
   ...['parcels', 'ticks', 'shortcuts', 'returns', 'returns.tasks'],
   ...['trips', 'legs', 'indexes'],
+  ...['answers', 'answers.undo', 'searches', 'prompts'],
 ];
-const queues = ['mails', 'reports', 'parcels', 'ticks', 'trips', 'legs', 'indexes'];
+const queues = ['mails', 'reports', 'parcels', 'ticks', 'trips', 'legs', 'indexes', 'answers', 'searches', 'prompts'];
 export const prefixes = ['dead/*', 'jobs/*', 'sent/*', 'tasks/*', 'snapshots/*'];
 export const prefixesOf = (name: string): string[] => [
   `${name}/finished/*`,
@@ -46,6 +48,9 @@ export function questionsAbout(name: string): (readonly [string, Exchange['reque
     [`/v1/groups/${name}-letters/dead`],
     ...queues.flatMap((queue) => ['', '/jobs'].map((path) => [`/v1/queues/${name}-${queue}${path}`] as const)),
     ...Object.keys(savedTrips).map((id) => [`/v1/queues/${name}-trips/steps?id=${id}`] as const),
+    ...savedAnswers.map((id) => [`/v1/queues/${name}-answers/steps?id=${id}`] as const),
+    [`/v1/queues/${name}-prompts/tenants`],
+    [`/v1/stream/${name}/json?offset=0000000000000007`],
     [`/v1/timers/${name}/timed`],
     [`/v1/timers/${name}/scheduled`],
     [`/v1/timers/${name}-deliveries/waiting`],

@@ -23,7 +23,7 @@ export interface Recording {
   readonly exchanges: readonly Exchange[];
   /** All messages of each stream or prefix. */
   readonly contents: Readonly<Record<string, readonly Envelope[]>>;
-  readonly settings: object;
+  readonly settings: { readonly format: number };
   readonly history: unknown;
   /** The receipt of the last message in the lease that was still open. */
   readonly receipt: string;
@@ -68,7 +68,7 @@ export async function exchange(node: RealNode, path: string, request: Exchange['
 }
 
 /** The settings that the log holds for the cluster. */
-export async function settingsOf(node: RealNode): Promise<object> {
+export async function settingsOf(node: RealNode): Promise<Recording['settings'] & Record<string, unknown>> {
   const { format, first_id, keep, archive } = (await ok(node.call('/cluster'))).json;
   return { format: (format as { readonly agreed: number }).agreed, first_id, keep, archive };
 }

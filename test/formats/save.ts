@@ -41,9 +41,11 @@ import { saveQueue, saveWorkflow } from './applicationOfFormat7.ts';
 import { saveRefund, saveReports } from './applicationOfFormat8.ts';
 import { saveFormat9 } from './applicationOfFormat9.ts';
 import { saveFormat10 } from './applicationOfFormat10.ts';
+import { saveFormat11 } from './applicationOfFormat11.ts';
 import { startProgram, todaysPackage } from './embeddedJobs.ts';
 import { filesIn, folderOf, packFolder } from './folders.ts';
 import { prefixes, prefixesOf, questionsAbout, streams } from './questions.ts';
+import { saveRebasedArchive } from './rebasedArchive.ts';
 import {
   dueAfterMs,
   type Exchange,
@@ -57,6 +59,7 @@ import {
 } from './recording.ts';
 import { automaticUses, usesOfFormat9 } from './usesOfFormat9.ts';
 import { missingUses, usesOfBatches, usesOfFiles } from './usesOfFormat10.ts';
+import { missingUsesOfFormat11 } from './usesOfFormat11.ts';
 
 type Headers = Readonly<Record<string, string>>;
 
@@ -245,6 +248,7 @@ class Writer {
       return (await this.send('POST', path, body, { 'Idempotency-Key': key })).answer.body;
     });
     this.unstartedReceipts[name] = await saveFormat10(this.#node, log, name);
+    await saveFormat11(log, name);
     await log.close();
   }
 
@@ -309,6 +313,8 @@ async function expireKey(cluster: RealCluster): Promise<void> {
   const node = inProcess(cluster, realNode);
   node.start();
   await cluster.ready();
+  // A restore begins like this, which needs a log without streams.
+  await new Writer(node).send('POST', '/v1/restore', { first_offset: 1e12 });
   await ok(node.call('/v1/append', { body: JSON.stringify(shortLivedWrite('expired')), headers: expiredKey }));
   await node.clock?.skip(1.1 * keyMemory.lastMs);
   // The key is forgotten when the horizon moves.
@@ -333,6 +339,8 @@ async function record(cluster: RealCluster, archive: string, backup: string): Pr
   await writer.endSegment();
   await node.kill('SIGTERM');
   node.env.ARCHIVE_URL = pathToFileURL(archive).href;
+  // A quiet spell would end the segment before its padding, and without that it is not worth compacting.
+  node.env.COMPACTION = '0';
   cluster.start();
   await cluster.ready();
   await writer.send('POST', '/', { message: 'the last trimmed one' });
@@ -340,9 +348,15 @@ async function record(cluster: RealCluster, archive: string, backup: string): Pr
   await writer.send('PATCH', '/cluster', { first_id: id });
   await writer.send('PATCH', '/cluster', { archive: { seconds: 90 * 86_400 } });
   await writer.writeEverything('indexed');
+  await writer.writePadding();
+  await node.kill('SIGTERM');
+  node.env.COMPACTION = undefined;
+  cluster.start();
+  await cluster.ready();
   await writer.endSegment();
   // Files are merged only while there is no age limit.
-  await untilTrue('a merged file', () => missingUses(node.dataDir, usesOfFiles).length === 0, 120_000);
+  const compactedUses = [...usesOfFiles, ...usesOfBatches.filter((use) => use.startsWith('compacted'))];
+  await untilTrue('a merged file', () => missingUses(node.dataDir, compactedUses).length === 0, 120_000);
   await writer.send('PATCH', '/cluster', { keep: { seconds: 30 * 86_400, bytes: 1e9 } });
   const isSettled = (): boolean => {
     const names = filesIn(node.dataDir);
@@ -431,9 +445,13 @@ if (existsSync(folder) && newestFormat <= floorFormat)
 Error.stackTraceLimit = 0;
 await withCluster({ nodes: 1, env: longTimeouts }, async (cluster) => {
   const { dataDir } = cluster.node(1);
-  const [archive, backup] = [join(cluster.folder, 'archive'), join(cluster.folder, 'backup')];
-  for (const path of [archive, backup]) mkdirSync(path);
-  const recording = await record(cluster, archive, backup);
+  const archive = join(cluster.folder, 'archive');
+  const backup = join(cluster.folder, 'backup');
+  const rebased = join(cluster.folder, 'rebased');
+  for (const path of [archive, backup, rebased]) mkdirSync(path);
+  const embedded = join(cluster.folder, 'embedded');
+  await saveEmbedded(embedded);
+  const [recording] = await Promise.all([record(cluster, archive, backup), saveRebasedArchive(rebased)]);
   await cluster.kill(1);
 
   const kinds = new Set(entriesIn(readFileSync(join(dataDir, 'diary'), 'utf8')).map(({ kind }) => kind));
@@ -442,16 +460,16 @@ await withCluster({ nodes: 1, env: longTimeouts }, async (cluster) => {
   assert.is(filesIn(dataDir).filter(isImageName).length, 1);
   assertUses(dataDir, [...automaticUses, 'dropSlots', 'raise', 'run']);
   assert.equal(missingUses(dataDir, [...usesOfFiles, ...usesOfBatches]), []);
+  assert.equal(missingUsesOfFormat11(dataDir), []);
   // Only the packed jobs of an image store a queue's prefix as a text of its own.
   const image = readFileSync(join(dataDir, filesIn(dataDir).find(isImageName) as string));
   assert.ok(image.includes(new ByteWriter().text('jobs/indexed-indexes/').finish()), 'the image has no slots');
-  const embedded = join(cluster.folder, 'embedded');
-  await saveEmbedded(embedded);
 
   rmSync(folder, { recursive: true, force: true });
   packFolder(dataDir, join(folder, '1'));
   packFolder(embedded, join(folder, 'embedded'));
   packFolder(archive, join(folder, 'archive'));
+  packFolder(rebased, join(folder, 'rebased'));
   packFolder(backup, join(folder, 'backup'));
   writeFileSync(join(folder, 'recording.json.gz'), gzipSync(JSON.stringify(recording, null, 2)));
   process.stdout.write(`${folder}\n`);

@@ -39,7 +39,7 @@ function* usesOfBatch(batch: Batch): Iterable<string> {
 function* usesOfOperation(head: Operation): Iterable<string> {
   if (head.kind === 'checkpoint' && head.readyTimes) yield 'readyTimes';
   if (head.kind === 'position' && head.position.wakeCount) yield 'wakeCount';
-  if (head.kind === 'position' && head.position.tries) yield 'tries';
+  if (head.kind === 'position' && head.position.tries !== undefined) yield 'tries';
   if (head.kind === 'group' && head.row.queue?.usesSteps) yield 'usesSteps';
   if (head.kind === 'refused') yield head.reason;
   if (head.kind === 'append' || head.kind === 'mark') yield* jobFields.filter((field) => head.job?.[field]);
