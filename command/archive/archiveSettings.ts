@@ -10,7 +10,6 @@ import { changeCluster, clusterNow, confirmState, type Seen, unchanged } from '.
 import { ExitError } from '../shared/exitError.ts';
 import { ageIn, ageLimit, secondsInDay } from '../shared/limits.ts';
 import { askNodes, knowsLeader, reports } from '../shared/nodes.ts';
-import { confirm } from '../shared/question.ts';
 import { warnOfUnkeptStreams } from '../streams/streams.ts';
 
 export const archiveRetention = clientCommand({
@@ -38,7 +37,7 @@ and asks for confirmation. The action is also called keep.
       else {
         context.warn(`${wordsOfLimit(seconds, seen.view)}\n`);
         if (seconds > 0) await warnOfUnkeptStreams(seen, context);
-        await confirm(given.has('yes'), context);
+        await context.confirm();
         await change(seen, { seconds }, context);
       }
       const words = `The archive's retention is set: ${ageLimit({ seconds })}.`;
@@ -66,13 +65,12 @@ the cluster can never read it again. First restart all nodes without ARCHIVE_URL
   --json                print JSON: {"archive":"off"}`,
   flags: ['yes'],
   values: [],
-  plan: (given) => async (context) => {
+  plan: () => async (context) => {
     const seen = await clusterNow(context);
     const { view } = seen;
     if (view.archive) {
       await checkNoneArchives(context);
-      context.warn(`${wordsOfOff(view, view.archive).join('\n')}\n`);
-      await confirm(given.has('yes'), context);
+      await context.confirm(wordsOfOff(view, view.archive).join('\n'));
       await change(seen, 'off', context);
     } else await confirmState(seen, { archive: 'off' }, context);
     await context.report({ archive: 'off' }, 'The archive is off.');
@@ -103,8 +101,8 @@ function wordsOfOff({ first_id, keep }: ClusterView, archive: NonNullable<Cluste
 const checkAgainMs = 100;
 
 /** Makes the change, and waits until the cluster shows it. A follower's view may lag behind the leader's response. */
-async function change({ url, view }: Seen, archive: ArchiveChange, context: CommandContext): Promise<void> {
-  const result = await changeCluster({ url, revision: view.revision, change: { archive } }, context);
+async function change(seen: Seen, archive: ArchiveChange, context: CommandContext): Promise<void> {
+  const result = await changeCluster(seen, { archive }, context);
   if (result.kind === 'refused') throw unchanged(result.words);
   const wanted = archive === 'off' ? undefined : archive.seconds;
   const giveUpAt = performance.now() + context.target.timeoutMs;

@@ -3,7 +3,7 @@
 import type { CommandContext } from '../shared/clientCommand.ts';
 import type { Header } from './streamsFile.ts';
 
-export interface RestoreJob extends Omit<CommandContext, 'isJson' | 'out' | 'report'> {
+export interface RestoreJob extends Omit<CommandContext, 'isJson' | 'out' | 'report' | 'confirm'> {
   readonly path: string;
 }
 

@@ -171,8 +171,7 @@ async function checkNothingElse(existing: Messages, lastId: number): Promise<voi
 
 /** Makes the cluster skip ids, so that its next message gets `nextId` (R42). */
 async function skipTo(nextId: number, context: Pick<CommandContext, 'target' | 'signal'>): Promise<void> {
-  const { url, view } = await clusterNow(context);
-  const result = await changeCluster({ url, revision: view.revision, change: { next_id: nextId } }, context);
+  const result = await changeCluster(await clusterNow(context), { next_id: nextId }, context);
   if (result.kind === 'done') return;
   const remedy = '\nSkipping the ids of the old cluster needs the right admin. Run restore again with such a token.';
   throw new ExitError('failed', `${result.words}${/^(RIGHT_MISSING|TOKEN_)/.test(result.code) ? remedy : ''}`);

@@ -11,7 +11,6 @@ import { called } from '../shared/called.ts';
 import { clientCommand } from '../shared/clientCommand.ts';
 import { changeCluster, clusterNow, confirmState, oldestAt, unchanged } from '../shared/clusterCalls.ts';
 import { ageIn, bothLimits, bytesInGb, type Limits, secondsInDay, sizeIn, stayInArchive } from '../shared/limits.ts';
-import { confirm } from '../shared/question.ts';
 import { warnOfUnkeptStreams } from '../streams/streams.ts';
 import { followRetention } from './space.ts';
 
@@ -40,7 +39,7 @@ On full disks, it waits until writes are accepted again. If the limits do not ac
     const limits: Limits = { bytes: Math.round(gb * bytesInGb), seconds: days * secondsInDay };
     return async (context) => {
       const seen = await clusterNow(context);
-      const { url, view } = seen;
+      const { view } = seen;
       const change = { keep: limits };
       if (view.keep.bytes === limits.bytes && view.keep.seconds === limits.seconds)
         await confirmState(seen, change, context);
@@ -49,8 +48,8 @@ On full disks, it waits until writes are accepted again. If the limits do not ac
         const step = keepLess(view, limits, expectedBytes(view, limits, await oldestAt(seen, context.target)));
         if (step !== null) context.warn(`${reasonFor(step)}: ${called} ${step.command}\n`);
         if (limits.bytes + limits.seconds > 0 && !view.archive) await warnOfUnkeptStreams(seen, context);
-        await confirm(given.has('yes'), context);
-        const result = await changeCluster({ url, revision: view.revision, change }, context);
+        await context.confirm();
+        const result = await changeCluster(seen, change, context);
         if (result.kind === 'refused') throw unchanged(result.words);
       }
       await context.report({ keep: limits }, `Retention is set: ${bothLimits(limits)}.`);

@@ -9,7 +9,6 @@ import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
 import { changeCluster, clusterNow, OutcomeUnknown, type Seen, unchanged } from '../shared/clusterCalls.ts';
 import { ExitError, exitCodes } from '../shared/exitError.ts';
 import { stayInArchive } from '../shared/limits.ts';
-import { confirm } from '../shared/question.ts';
 import { warnOfUnkeptStreams } from '../streams/streams.ts';
 import { spaceAt, textOf } from './space.ts';
 
@@ -51,7 +50,7 @@ With an archive, the messages stay in the bucket and can still be read. The comm
           : 'permanently deleted from all nodes.';
         context.warn(`${which} will be ${fate}\n`);
         if (!archive) await warnOfUnkeptStreams(seen, context);
-        await confirm(given.has('yes'), context);
+        await context.confirm();
         await trimTo(id, { seen, space }, context);
       }
       // A rescue leaves a gap in the ids. A log that is trimmed into the gap begins after it.
@@ -103,7 +102,7 @@ async function trimTo(id: number, before: Before, context: CommandContext): Prom
       if (view.first_id >= id) return;
       if (before.seen.view.archive && !view.archive)
         throw unchanged('the archive was turned off, so the messages would be lost');
-      const result = await changeCluster({ url, revision: view.revision, change: { first_id: id } }, context);
+      const result = await changeCluster({ url, view }, { first_id: id }, context);
       if (result.kind === 'done') return;
       // A new leader takes the earlier steps of this trim for someone else's change.
       if (result.code === 'CLUSTER_CHANGED') continue;

@@ -5,7 +5,6 @@ import { listed, named } from '../../diagnosis/cluster/clusterAdvice.ts';
 import { floorFormat, newestFormat } from '../../protocol/formats/logFormats.ts';
 import { clientCommand } from '../shared/clientCommand.ts';
 import { changeCluster, clusterNow, unchanged } from '../shared/clusterCalls.ts';
-import { confirm } from '../shared/question.ts';
 
 const meaningOfUpgrade =
   'After an upgrade, nodes on older releases cannot join or rejoin, and older releases cannot open the data folders.';
@@ -24,7 +23,7 @@ export const upgrade = clientCommand({
   --json                print JSON: {"format":${newestFormat}}`,
   flags: ['yes'],
   values: [],
-  plan: (given) => async (context) => {
+  plan: () => async (context) => {
     const { url, view } = await clusterNow(context);
     const { agreed } = view.format;
     // The node that answered may run an older release than the others. Then the upgrade is blocked, rather than already done.
@@ -39,8 +38,8 @@ export const upgrade = clientCommand({
     const warning = down.length > 0 ? `\n${listed(down)} must come back with this release, or be replaced.` : '';
     context.warn(`The log will be upgraded to format ${known}. ${meaningOfUpgrade}${warning}\n`);
     if (agreed < floorFormat) context.warn(`${meaningOfCompaction}\n`);
-    await confirm(given.has('yes'), context);
-    const result = await changeCluster({ url, revision: view.revision, change: { format: known } }, context);
+    await context.confirm();
+    const result = await changeCluster({ url, view }, { format: known }, context);
     if (result.kind === 'refused') throw unchanged(result.words);
     await tell(`The log has format ${known} now.`);
   },

@@ -8,17 +8,9 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { ClusterView, MemberView } from '../../api/cluster.ts';
 import { listed } from '../../diagnosis/cluster/clusterAdvice.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
-import {
-  type ChangeResult,
-  changeCluster,
-  clusterNow,
-  confirmState,
-  type Seen,
-  unchanged,
-} from '../shared/clusterCalls.ts';
+import { changeCluster, clusterNow, confirmState, type Seen, unchanged } from '../shared/clusterCalls.ts';
 import { counted } from '../shared/counted.ts';
 import { ExitError } from '../shared/exitError.ts';
-import { confirm } from '../shared/question.ts';
 import { faultOfVoters, idsIn, type Plan, planOf } from './electorate.ts';
 
 const pollMs = 500;
@@ -49,18 +41,13 @@ Describes the change, asks for confirmation, and waits for the new nodes to catc
     for (const one of [fault, newDisks]) if (typeof one === 'string') given.faults.push(one);
     return async (context) => {
       if (typeof ids === 'string' || typeof newDisks === 'string') return; // Already reported above.
-      const revision = await change(ids, newDisks, given.has('yes'), context);
+      const revision = await change(ids, newDisks, context);
       await context.report({ revision, voters: ids }, `The voters are now ${listed(ids)}.`);
     };
   },
 });
 
-async function change(
-  ids: readonly number[],
-  newDisks: readonly number[],
-  isSure: boolean,
-  context: CommandContext,
-): Promise<number> {
+async function change(ids: readonly number[], newDisks: readonly number[], context: CommandContext): Promise<number> {
   const isListed = ({ nodes }: ClusterView, id: number): boolean => nodes.some((node) => node.id === id);
   const seen = await clusterWhen((view) => ids.every((id) => isListed(view, id)), context);
   const { view } = seen;
@@ -74,14 +61,10 @@ async function change(
     const doubt = `\nThis is the view of node ${seen.nodeId}, which is not the leader. If it is wrong, add the leader to --urls.`;
     throw new ExitError('failed', plan.words + (seen.isLeader ? '' : doubt));
   }
-  context.warn(`${plan.words}\n`);
-  await confirm(isSure, context);
+  await context.confirm(plan.words);
   for (let tries = 1; ; tries++) {
     const url = await waitForCatchUp(plan, context);
-    const result: ChangeResult = await changeCluster(
-      { url, revision: view.revision, change: { voters: plan.voters } },
-      context,
-    );
+    const result = await changeCluster({ url, view }, { voters: plan.voters }, context);
     if (result.kind === 'done') return result.revision;
     const mayPass = result.code === 'CLUSTER_REFUSED' && tries < triesMax;
     if (!mayPass) throw unchanged(result.words);

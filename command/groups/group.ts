@@ -10,7 +10,6 @@ import { called } from '../shared/called.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
 import { counted } from '../shared/counted.ts';
 import { ExitError } from '../shared/exitError.ts';
-import { confirm } from '../shared/question.ts';
 import { hasCode, orUnsure, StreamCalls } from '../shared/streamCalls.ts';
 import { actions, planAction } from './groupActions.ts';
 import { changedLimit, isUnchangedPart, type LimitChange, limitChangeIn, limitOptions } from './groupLimits.ts';
@@ -86,11 +85,7 @@ An ACTION applies to the whole group, unless you choose a stream or a letter:
     };
     return async (context) => {
       try {
-        const change = act
-          ? act(context)
-          : given.has('delete')
-            ? remove(name, given.has('yes'), context)
-            : put(name, wanted, context);
+        const change = act ? act(context) : given.has('delete') ? remove(name, context) : put(name, wanted, context);
         await orUnsure(change, `${called} groups ${name}`, context);
       } catch (error) {
         if (hasCode(error, 'GROUP_NOT_FOUND'))
@@ -142,7 +137,7 @@ async function put(name: string, wanted: Wanted, context: CommandContext): Promi
   await context.report(settings, words);
 }
 
-async function remove(name: string, isSure: boolean, context: CommandContext): Promise<void> {
+async function remove(name: string, context: CommandContext): Promise<void> {
   const calls = new StreamCalls(context);
   let deleted = true;
   try {
@@ -152,11 +147,10 @@ async function remove(name: string, isSure: boolean, context: CommandContext): P
         'failed',
         `The group ${name} belongs to a queue. To delete that: ${called} jobs ${name} --delete`,
       );
-    context.warn(
+    await context.confirm(
       `The group ${name} will be permanently deleted, with its positions in ${streams} and a lag of ${counted(lag, 'message')}. ` +
-        'A worker that starts afterwards creates it anew, and may handle all messages again.\n',
+        'A worker that starts afterwards creates it anew, and may handle all messages again.',
     );
-    await confirm(isSure, context);
     await calls.call('DELETE /v1/groups/:name', { params: { name } });
   } catch (error) {
     if (!hasCode(error, 'GROUP_NOT_FOUND')) throw error;

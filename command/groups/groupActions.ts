@@ -8,7 +8,6 @@ import { called } from '../shared/called.ts';
 import type { CommandContext } from '../shared/clientCommand.ts';
 import { counted } from '../shared/counted.ts';
 import { ExitError } from '../shared/exitError.ts';
-import { confirm } from '../shared/question.ts';
 import { warnOfRelatives } from '../shared/relatives.ts';
 import { StreamCalls } from '../shared/streamCalls.ts';
 import { cleanLetters, findLetterStream, warnOfFinishedLetters } from './cleanLetters.ts';
@@ -56,7 +55,7 @@ export function planAction(name: string, action: Action, given: Arguments): (con
           [{ state: 'dead', ...(stream !== undefined && { ids: [keyOf(stream)] }) }],
           context,
         );
-      await confirm(false, context);
+      await context.confirm();
     }
     const letters = await group[action]({ ...options, timeoutMs: await timeForLetters(name, context) });
     context.progress.clear();

@@ -4,13 +4,12 @@ import { called } from '../shared/called.ts';
 import type { CommandContext } from '../shared/clientCommand.ts';
 import { counted } from '../shared/counted.ts';
 import { ExitError } from '../shared/exitError.ts';
-import { confirm } from '../shared/question.ts';
 import { warnOfRelatives } from '../shared/relatives.ts';
 
 const describeContents = ({ jobs, deadLetters, schedules }: QueueContents): string =>
   `${counted(jobs, 'job')}, ${counted(deadLetters, 'dead letter')} and ${counted(schedules, 'schedule')}`;
 
-export async function askAndDelete(queue: string, isSure: boolean, context: CommandContext): Promise<void> {
+export async function askAndDelete(queue: string, context: CommandContext): Promise<void> {
   const { log, signal, progress } = context;
   const total = await deleteQueue(log, queue, { dryRun: true, signal });
   if (total.streams + total.groups === 0)
@@ -19,7 +18,7 @@ export async function askAndDelete(queue: string, isSure: boolean, context: Comm
     `The queue ${queue} will be permanently deleted, with ${describeContents(total)}. Its workers will stop.\n`,
   );
   await warnOfRelatives(queue, [{}], context);
-  await confirm(isSure, context);
+  await context.confirm();
   const showProgress = (left: QueueContents): void =>
     progress.tell(() => `Deleting the queue ${queue}: ${counted(left.jobs, 'job')} left`);
   try {

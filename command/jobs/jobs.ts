@@ -201,7 +201,7 @@ function planFor(name: string, ids: readonly string[], action: Action | undefine
     case 'keep-less':
       return (context) => keepLess(name, context);
     case 'delete':
-      return (context) => askAndDelete(name, given.has('yes'), context);
+      return (context) => askAndDelete(name, context);
     case 'retry':
       return planForMany(name, action, ids, given);
     case 'cancel':

@@ -14,7 +14,6 @@ import { called } from '../shared/called.ts';
 import { type CommandContext, type Work, wordsOf } from '../shared/clientCommand.ts';
 import { counted } from '../shared/counted.ts';
 import { ExitError } from '../shared/exitError.ts';
-import { confirm } from '../shared/question.ts';
 import { describeQueue, type JobFilter, stepOfAction } from '../shared/queueCalls.ts';
 import { warnOfRelatives } from '../shared/relatives.ts';
 import { orUnsure, StreamCalls } from '../shared/streamCalls.ts';
@@ -41,7 +40,7 @@ export function planForMany(queue: string, action: Action, named: readonly strin
       filter.state === 'dead' &&
       (await warnOfRelatives(queue, filtersFor(filter, ids), context))
     )
-      await confirm(given.has('yes'), context);
+      await context.confirm();
     let count = 0;
     const report = (complete: boolean): Promise<void> => {
       progress.clear();

@@ -20,6 +20,7 @@ import { InputFault } from './lines.ts';
 import { askNodes, hasLeader, upgradeHints, withoutLeader } from './nodes.ts';
 import { Output } from './output.ts';
 import { Progress } from './progress.ts';
+import { askToContinue } from './question.ts';
 import { folderOf, type Target, targetOf, targetWords } from './target.ts';
 
 /** The context of a running command. */
@@ -34,6 +35,8 @@ export interface CommandContext {
   report(json: object, words: string): Promise<void>;
   /** Erases the progress line, and writes to standard error. */
   warn(text: string): void;
+  /** Prints the warning, and throws unless the user agrees. With --yes, it does not ask, and without a terminal that is required. */
+  confirm(warning?: string): Promise<void>;
   /** Aborted on Ctrl-C or when the output fails. Its reason is the `ExitError` that the command exits with. */
   readonly signal: AbortSignal;
 }
@@ -70,7 +73,7 @@ export function clientCommand(one: ClientCommand): Command {
       const work = plan(given);
       const target = given.has('dir') ? folderOf(given) : targetOf(given, io.env, readTextFile);
       if (target === undefined) return reportFaults(name, given.faults, io.stderr);
-      const runOn = (target: Target): Promise<number> => run(work, { target, io, isJson: given.has('json') }, one);
+      const runOn = (target: Target): Promise<number> => run(work, { target, io }, given, one);
       if ('urls' in target) return runOn(target);
       const { runInFolder } = await import('./folderTarget.ts');
       return runInFolder({ ...target, mayCreate: one.mayCreateLog === true }, io, runOn);
@@ -80,9 +83,11 @@ export function clientCommand(one: ClientCommand): Command {
 
 async function run(
   work: Work,
-  { target, io, isJson }: Pick<CommandContext, 'target' | 'io' | 'isJson'>,
+  { target, io }: Pick<CommandContext, 'target' | 'io'>,
+  given: Arguments,
   { keepsDigits }: ClientCommand,
 ): Promise<number> {
+  const isJson = given.has('json');
   const stop = new AbortController();
   const { signal } = stop;
   io.catchInterrupt().addEventListener('abort', () => stop.abort(new ExitError('interrupted')));
@@ -94,6 +99,10 @@ async function run(
     progress.clear();
     writeVisibly(io.stderr, text);
   };
+  const confirm = async (warning?: string): Promise<void> => {
+    if (warning) warn(`${warning}\n`);
+    if (!given.has('yes')) await askToContinue(io, signal);
+  };
   if (target.isOwnNode) acceptOwnCertificate();
   const log = clientFor(target, {
     notice: (text) => progress.tell(() => text),
@@ -101,7 +110,7 @@ async function run(
   });
   let exit: ExitError | undefined;
   try {
-    await work({ log, target, io, isJson, out, progress, report, warn, signal });
+    await work({ log, target, io, isJson, out, progress, report, warn, confirm, signal });
   } catch (error) {
     exit = await toExitError(error, signal, target);
   } finally {

@@ -142,9 +142,10 @@ export class OutcomeUnknown extends ExitError {
 }
 const unsure = 'The change may or may not take effect. Check with status; it is safe to run the same command again.';
 
-/** `revision` is the one that the user saw. The leader refuses the change if the cluster has changed since. */
+/** The view is the one that the user saw. The leader refuses the change if the cluster has changed since. */
 export async function changeCluster(
-  { url, revision, change }: { readonly url: string; readonly revision: number; readonly change: Change },
+  { url, view: { revision } }: Pick<Seen, 'url' | 'view'>,
+  change: Change,
   { target: { auth, fetch }, signal }: Caller,
 ): Promise<ChangeResult> {
   const reply = await callNode(url, 'PATCH /cluster', {
@@ -167,10 +168,9 @@ export async function changeCluster(
  * Makes sure that the cluster is in a state that `seen` already shows, and resolves with its revision. The view may be stale, or
  * show a change that is not committed. Then the leader is asked for that state, and agrees only once it holds.
  */
-export async function confirmState({ url, isLeader, view }: Seen, change: Change, caller: Caller): Promise<number> {
-  const { revision, is_changing } = view;
-  if (isLeader && !is_changing) return revision;
-  const result = await changeCluster({ url, revision, change }, caller);
+export async function confirmState(seen: Seen, change: Change, caller: Caller): Promise<number> {
+  if (seen.isLeader && !seen.view.is_changing) return seen.view.revision;
+  const result = await changeCluster(seen, change, caller);
   if (result.kind === 'done') return result.revision;
   throw new ExitError(
     'failed',

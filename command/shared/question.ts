@@ -15,9 +15,8 @@ export async function ask(question: string, io: Io, signal?: AbortSignal): Promi
   return line;
 }
 
-/** Returns if the user agrees, and throws otherwise. Without a terminal, `--yes` is required. */
-export async function confirm(isSure: boolean, { io, signal }: { io: Io; signal: AbortSignal }): Promise<void> {
-  if (isSure) return;
+/** Returns if the user agrees, and throws otherwise. */
+export async function askToContinue(io: Io, signal: AbortSignal): Promise<void> {
   if (!io.stdin.isTTY) throw new ExitError('usage', 'Nothing was changed. To confirm without a terminal, add --yes.');
   if (!/^\s*y(?:es)?\s*$/i.test(await ask('Continue? (y/n) ', io, signal)))
     throw new ExitError('failed', 'Nothing was changed.');

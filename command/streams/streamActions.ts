@@ -8,7 +8,6 @@ import { called } from '../shared/called.ts';
 import type { CommandContext } from '../shared/clientCommand.ts';
 import { counted } from '../shared/counted.ts';
 import { secondsInDay } from '../shared/limits.ts';
-import { confirm } from '../shared/question.ts';
 import { routingIn, routingOptions } from '../shared/routing.ts';
 import { orUnsure, StreamCalls } from '../shared/streamCalls.ts';
 import { erase } from './erase.ts';
@@ -42,8 +41,7 @@ export function planAction(given: Arguments): Work | undefined {
     if (given.has('yes')) return;
     const [first] = await new StreamCalls(context).listPage({ prefix: stream, limit: 1 });
     const facts = first?.stream === stream ? `has ${counted(first.messages, 'message')}` : 'does not exist';
-    context.warn(`The stream ${stream} ${facts}. ${fate} will be permanently deleted.\n`);
-    await confirm(false, context);
+    await context.confirm(`The stream ${stream} ${facts}. ${fate} will be permanently deleted.`);
   };
   if (action === 'erase')
     return (context) =>
@@ -93,14 +91,15 @@ function planDeletePrefix(prefix: string, given: Arguments): Work {
   const days = given.integer('idle-days', { min: 1, max: 100_000 });
   const idle = days === undefined ? '' : ` and no use for ${counted(days, 'day')}`;
   return async (context) => {
-    const { log, signal, progress, warn } = context;
+    const { log, signal, progress } = context;
     const choice = { prefix, signal, ...(days && { idleMs: days * secondsInDay * 1000 }) };
     const counting = (count: number): void => progress.tell(() => `counting: ${count} streams`);
     const total = await log.deleteStreams({ ...choice, dryRun: true, progress: counting });
     let deleted = 0;
     if (total > 0) {
-      warn(`${counted(total, 'stream')} with the prefix ${prefix}${idle} will be permanently deleted.\n`);
-      await confirm(given.has('yes'), context);
+      await context.confirm(
+        `${counted(total, 'stream')} with the prefix ${prefix}${idle} will be permanently deleted.`,
+      );
       const deleting = (count: number): void => progress.tell(() => `${count} of ${total} streams`);
       const check = `${called} streams ${quoted(prefix)}`;
       deleted = await orUnsure(log.deleteStreams({ ...choice, progress: deleting }), check, context);

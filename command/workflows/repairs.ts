@@ -7,7 +7,6 @@ import { quoted } from '../localCluster/shell.ts';
 import { called } from '../shared/called.ts';
 import type { CommandContext } from '../shared/clientCommand.ts';
 import { ExitError } from '../shared/exitError.ts';
-import { confirm } from '../shared/question.ts';
 import { hasCode, orUnsure } from '../shared/streamCalls.ts';
 import { wordsOf } from './words.ts';
 
@@ -59,16 +58,10 @@ export async function match(instances: Instances, id: string, choice: string, co
   throw notTaken(look);
 }
 
-export async function remove(
-  instances: Instances,
-  id: string,
-  isSure: boolean,
-  context: CommandContext,
-): Promise<void> {
+export async function remove(instances: Instances, id: string, context: CommandContext): Promise<void> {
   const { signal } = context;
   const name = visible(id, true);
-  context.warn(`The instance ${name} of ${instances.name} will be cancelled and permanently deleted.\n`);
-  await confirm(isSure, context);
+  await context.confirm(`The instance ${name} of ${instances.name} will be cancelled and permanently deleted.`);
   const existed = await orUnsure(new Operator(instances).delete(id, { signal }), lookAt(instances, id), context);
   if (!existed) throw new ExitError('failed', `The workflow ${instances.name} has no instance ${name}.`);
   await context.report({ id, deleted: true }, `${name} has been deleted.`);

@@ -58,7 +58,7 @@ To retry all failed instances, replay their dead letters: ${called} group NAME -
         throw mismatch('its newest events have no record yet', 'see whether a worker is running, and what it reports');
       });
       if (id === undefined) return list(instances, status, context);
-      if (action === 'delete') return remove(instances, id, given.has('yes'), context);
+      if (action === 'delete') return remove(instances, id, context);
       if (action === 'match') await match(instances, id, `${given.text('match')}`, context);
       else if (action) await repair(instances, id, action, context);
       const shown = await new Operator(instances).describe(id, { signal: context.signal });
