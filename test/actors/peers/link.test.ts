@@ -237,7 +237,7 @@ Links('a second process with the same identity waits, and is refused once the fi
   world.send({ type: 'peer.lives', rival: 8 } as never);
   const double = { node: 2, first: 'at old', second: 'at new' };
   assert.equal(world.ear.told, [{ to: 'doubles', event: { type: 'double.found', duplicate: double } }]);
-  assert.match(world.told[0] ?? '', JSON.stringify({ ...double, toSecond: true, kind: 'doubled' }));
+  assert.match(world.told[0] ?? '', JSON.stringify({ kind: 'doubled', ...double, toSecond: true }));
   assert.equal(world.told.slice(1), ['another process runs as this node']);
   assert.is(world.state(), 'up');
   // It is now a known duplicate, whether or not the first process is still alive.
