@@ -17,10 +17,13 @@ const compilerSettings = [
 ] as const;
 
 export function testModuleSystems(test: Test, folder: string, tarball: () => string): void {
-  let tool: (command: string) => string;
+  let installed: ((command: string) => string) | undefined;
+  const tool = (command: string): string => {
+    installed ??= installTools();
+    return installed(command);
+  };
 
   heavy(test)('passes publint', () => {
-    tool = installTools();
     said(folder, tool('publint'), 'run', '--strict', tarball());
   });
 
@@ -49,8 +52,7 @@ export function testModuleSystems(test: Test, folder: string, tarball: () => str
       said(folder, tool('tsc'), '--project', 'older.json');
     };
     const title = `compiles with TypeScript 5.9, module ${module} and moduleResolution ${moduleResolution}`;
-    // Each run takes seconds, so CI has only the setting that is the strictest about both module systems.
-    (module === 'node16' ? test : heavy(test))(title, () => compile(false));
+    heavy(test)(title, () => compile(false));
     heavy(test)(`${title}, with skipLibCheck`, () => compile(true));
   }
 

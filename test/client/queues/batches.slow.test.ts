@@ -227,10 +227,11 @@ test('the results of a claim are one request, and a cancelled job among them kee
     await jobs[2]?.cancel();
     requests.length = 0;
     for (const open of gates) open();
-    await untilTrue('all are settled', () => done.length === 4 && requests.some(({ line }) => line.endsWith('/ack')));
+    // The worker asks why it has lost the cancelled job, for its notice.
+    await untilTrue('all are settled', () => done.length === 4 && requests.some(({ line }) => line.endsWith('/job')));
     assert.equal(
       routesOf(requests).filter((route) => route !== 'claim'),
-      ['complete-many', 'ack'],
+      ['complete-many', 'ack', 'job'],
     );
     assert.equal(await countsOf(kit.queue('q')), { done: 4, cancelled: 1 });
     assert.is(await jobs[4]?.result(), numbers(5)[4]);
