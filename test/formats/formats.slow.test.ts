@@ -45,7 +45,7 @@ import { run } from '../command/running.ts';
 import { withInProcessCluster, withRunningInProcess } from '../support/inProcessCluster.ts';
 import { succeeds, urlsOf } from '../support/operator.ts';
 import { type RealNode, untilTrue } from '../support/realCluster.ts';
-import { endsOf } from '../support/seeds.ts';
+import { endsOf, isSoak } from '../support/seeds.ts';
 import { type Lease, postJson } from '../support/shopLoad.ts';
 import { agreedFormat, becomesReady } from '../support/upgrade.ts';
 import { drain, forwards, ok, textAt, valuesOf } from '../support/wholeReads.ts';
@@ -297,6 +297,7 @@ async function continuesAll(node: RealNode, recording: Recording, version: numbe
   if (version < 6) return;
   await readsByTime(node);
   if (version < 7) return continuesFormat6(node, recording);
+  if (version < floorFormat && !isSoak) return;
   await remembersCrashes(node);
   await continuesApplications(node, recording);
 }

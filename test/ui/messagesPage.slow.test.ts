@@ -99,7 +99,7 @@ test('shows, follows, searches and appends to streams exactly, without restartin
   });
 });
 
-test('finds text that JSON has escaped under a prefix, and drops the rows of a deleted stream', async () => {
+heavy(test)('finds text that JSON has escaped under a prefix, and drops the rows of a deleted stream', async () => {
   const escaped = String.raw`{"name":"Mu\u00f1oz","body":"{\"says\":\"\\\"hi\\\"\"}"}`;
   await call('PUT', '/v1/stream/people/a', `[${escaped}]`);
   await call('PUT', '/v1/stream/people/b', '[2]');

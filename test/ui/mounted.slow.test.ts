@@ -1,4 +1,5 @@
 /** The dashboard inside an application, in a browser. test/server/dashboard.test.ts has the handler's rules. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempDisposable } from 'node:fs/promises';
@@ -15,6 +16,7 @@ import { openLog } from '../../server/index.ts';
 import { accessibilityViolations, hasBrowser, inBrowser, visitOf } from '../support/browser.ts';
 import { aCertificate } from '../support/certificate.ts';
 import { basePath, listen } from '../support/mountedApp.ts';
+import { heavy } from '../support/seeds.ts';
 import { withTestCluster } from '../support/testCluster.ts';
 import { withQueues } from './queuesWorld.ts';
 
@@ -104,7 +106,7 @@ test('works behind a proxy for its own origin alone, has a read-only mode, and e
 const chaos = { active: () => [], order: async () => undefined, onChange: () => () => {}, supervised: false };
 const nodeUrls = new Map([1, 2, 3].map((id) => [id, `http://node${id}.invalid`]));
 
-test('offers no faults and no links to nodes, and prints commands that go to the nodes', () =>
+heavy(test)('offers no faults and no links to nodes, and prints commands that go to the nodes', () =>
   withTestCluster({ http: { chaos, kill: () => {}, nodeUrls } }, async ({ urls }) => {
     await using log = connect(urls);
     const board = dashboard(log, { basePath });
@@ -116,9 +118,10 @@ test('offers no faults and no links to nodes, and prints commands that go to the
       await page.getByRole('link', { name: 'Consumers' }).click();
       await page.getByText(`--urls ${urls.join(',')}`).waitFor();
     });
-  }));
+  }),
+);
 
-test('says that upgrades are missing, and follows a shared folder to its next owner', async () => {
+heavy(test)('says that upgrades are missing, and follows a shared folder to its next owner', async () => {
   await using dir = await mkdtempDisposable(join(tmpdir(), 'mounted-'));
   const options = { dir: dir.path, shared: true };
   const program = `

@@ -1,4 +1,5 @@
 /** The page of a job with steps, and the last run of a schedule, in a browser, against real workers. */
+
 import type { Route } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -6,6 +7,7 @@ import { connect, PermanentFailure } from '../../client/node.ts';
 import { stepQueue } from '../../client/steps/index.ts';
 import { hasBrowser, inBrowser, visitOf } from '../support/browser.ts';
 import { rowsIn, see } from '../support/dashboardPage.ts';
+import { heavy } from '../support/seeds.ts';
 import { withTestCluster } from '../support/testCluster.ts';
 import { untilTrue } from '../support/waiting.ts';
 import { judge } from './looks.ts';
@@ -90,7 +92,7 @@ test('shows the output as it comes, without that of a failed try', async ({ log,
   await judge(page, 'output');
 });
 
-test('shows the whole result of a step, and retries the dead children of a parent', async ({ log, page }) => {
+heavy(test)('shows the whole result of a step, and retries the dead children of a parent', async ({ log, page }) => {
   const labels = log.queue<string>('labels');
   let isMended = false;
   labels.work(() => isMended || Promise.reject(new PermanentFailure('no address')));
@@ -155,78 +157,85 @@ test("shows a schedule's last run in the state of its job, and finds schedules",
   await page.locator('.job-state', { hasText: /^Cancelled/ }).waitFor();
 });
 
-test('pages through many steps, leaves a parked job alone, and explains a rollback', async ({ log, cluster, page }) => {
-  const imports = stepQueue(log, 'imports');
-  const worker = imports.work(async ({ step, waitFor }) => {
-    for (let row = 1; row <= 30; row++) await step(`row ${row}`, () => row);
-    await waitFor('end', ['end']);
-  });
-  const job = await imports.add(null, { id: 'a' });
-  await untilTrue('the job is parked', async () => (await job.status()).state === 'parked');
-  await worker.stop();
-  await imports.add(null, { id: 'b', afterMs: 3_600_000 });
+heavy(test)(
+  'pages through many steps, leaves a parked job alone, and explains a rollback',
+  async ({ log, cluster, page }) => {
+    const imports = stepQueue(log, 'imports');
+    const worker = imports.work(async ({ step, waitFor }) => {
+      for (let row = 1; row <= 30; row++) await step(`row ${row}`, () => row);
+      await waitFor('end', ['end']);
+    });
+    const job = await imports.add(null, { id: 'a' });
+    await untilTrue('the job is parked', async () => (await job.status()).state === 'parked');
+    await worker.stop();
+    await imports.add(null, { id: 'b', afterMs: 3_600_000 });
 
-  await goTo(page, '#queues/imports/a');
-  await see(page, '7 to 31 of 31');
-  await page.getByRole('button', { name: 'First' }).click();
-  await see(page, '1 to 25 of 31');
-  await page.getByLabel('Step name').fill('row 3');
-  await see(page, '2 of 31');
-  assert.equal(await page.locator('.step-name b').allInnerTexts(), ['row 3', 'row 30']);
+    await goTo(page, '#queues/imports/a');
+    await see(page, '7 to 31 of 31');
+    await page.getByRole('button', { name: 'First' }).click();
+    await see(page, '1 to 25 of 31');
+    await page.getByLabel('Step name').fill('row 3');
+    await see(page, '2 of 31');
+    assert.equal(await page.locator('.step-name b').allInnerTexts(), ['row 3', 'row 30']);
 
-  await goTo(page, '#queues/imports?state=delayed');
-  await page.getByRole('button', { name: 'Run all now' }).click();
-  await see(page, 'Run 1 job now?');
-  await page.getByRole('button', { name: 'Confirm' }).click();
-  await see(page, 'Jobs made due in imports: 1.');
-
-  await log.listGroups(); // A node times a stall from when it first sees the lag.
-  await cluster.advance(31_000);
-  const why = /Workers without steps get no job of this queue.* After a rollback/;
-  await see(page, why);
-  await goTo(page, '#queues/imports/b');
-  await page.locator('.job-state', { hasText: why }).waitFor();
-});
-
-test('sends each event once while the leader changes, and says that it is stored', async ({ log, cluster, page }) => {
-  const orders = stepQueue(log, 'orders');
-  orders.work(({ waitFor }) => waitFor('end', ['end']));
-  const job = await orders.add(null, { id: 'a' });
-  await goTo(page, '#queues/orders/a');
-  const send = async (event: string): Promise<void> => {
-    await page.getByLabel('Event name').fill(event);
-    await page.getByRole('button', { name: 'Send event' }).click();
+    await goTo(page, '#queues/imports?state=delayed');
+    await page.getByRole('button', { name: 'Run all now' }).click();
+    await see(page, 'Run 1 job now?');
     await page.getByRole('button', { name: 'Confirm' }).click();
-  };
-  /** The first request is handled like this, and later ones go through. */
-  const intercept = (handle: (route: Route) => Promise<void>) => page.route(/\/send\b/, handle, { times: 1 });
+    await see(page, 'Jobs made due in imports: 1.');
 
-  await intercept(async (route) => {
-    cluster.cut(3);
-    await route.continue();
-    await cluster.settle([cluster.node(1), cluster.node(2)]);
-  });
-  await send('note');
-  await see(page, 'The event “note” is stored.');
-  cluster.heal();
-  await cluster.settle();
+    await log.listGroups(); // A node times a stall from when it first sees the lag.
+    await cluster.advance(31_000);
+    const why = /Workers without steps get no job of this queue.* After a rollback/;
+    await see(page, why);
+    await goTo(page, '#queues/imports/b');
+    await page.locator('.job-state', { hasText: why }).waitFor();
+  },
+);
 
-  // This event ends the job, which then refuses all others. Its response is lost with the leader.
-  await intercept(async (route) => {
-    await route.fetch();
-    await job.result();
-    await cluster.leader.kill();
-    await route.abort();
+heavy(test)(
+  'sends each event once while the leader changes, and says that it is stored',
+  async ({ log, cluster, page }) => {
+    const orders = stepQueue(log, 'orders');
+    orders.work(({ waitFor }) => waitFor('end', ['end']));
+    const job = await orders.add(null, { id: 'a' });
+    await goTo(page, '#queues/orders/a');
+    const send = async (event: string): Promise<void> => {
+      await page.getByLabel('Event name').fill(event);
+      await page.getByRole('button', { name: 'Send event' }).click();
+      await page.getByRole('button', { name: 'Confirm' }).click();
+    };
+    /** The first request is handled like this, and later ones go through. */
+    const intercept = (handle: (route: Route) => Promise<void>) => page.route(/\/send\b/, handle, { times: 1 });
+
+    await intercept(async (route) => {
+      cluster.cut(3);
+      await route.continue();
+      await cluster.settle([cluster.node(1), cluster.node(2)]);
+    });
+    await send('note');
+    await see(page, 'The event “note” is stored.');
+    cluster.heal();
     await cluster.settle();
-  });
-  await send('end');
-  await see(page, /The event “end” is stored|did not confirm|already finished/);
-  assert.is(await page.locator('.job-events [role=status]').innerText(), '✓ The event “end” is stored.');
-  const entries = await Array.fromAsync(log.stream<{ event?: string }>('jobs/orders/steps/a').read());
-  assert.equal(
-    entries.flatMap(({ value }) => value.event ?? []),
-    ['note', 'end'],
-  );
-}, 3);
+
+    // This event ends the job, which then refuses all others. Its response is lost with the leader.
+    await intercept(async (route) => {
+      await route.fetch();
+      await job.result();
+      await cluster.leader.kill();
+      await route.abort();
+      await cluster.settle();
+    });
+    await send('end');
+    await see(page, /The event “end” is stored|did not confirm|already finished/);
+    assert.is(await page.locator('.job-events [role=status]').innerText(), '✓ The event “end” is stored.');
+    const entries = await Array.fromAsync(log.stream<{ event?: string }>('jobs/orders/steps/a').read());
+    assert.equal(
+      entries.flatMap(({ value }) => value.event ?? []),
+      ['note', 'end'],
+    );
+  },
+  3,
+);
 
 Steps.run();
