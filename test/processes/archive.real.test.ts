@@ -179,7 +179,7 @@ async function documented({ nodes, url }: World, start: string): Promise<Ran> {
 
 // ----------------------------------------------------------------------------------------------------------- tests
 
-heavy(test)('after a trim, every node gives the same messages, streams and deliveries', async (world) => {
+test('after a trim, every node gives the same messages, streams and deliveries', async (world) => {
   const { nodes } = world;
   const [one] = nodes;
   const first = await fill(one, 'same');
