@@ -144,7 +144,7 @@ test("shows a schedule's last run in the state of its job, and finds schedules",
   await reports.retry({ state: 'dead' });
   await lastRun('Done').waitFor();
 
-  // So many runs are skipped that the one which runs is not among the newest messages.
+  // The many skipped runs leave the running one outside the newest messages.
   handle = () => gate.promise;
   await runNow();
   await lastRun('Running').waitFor();
