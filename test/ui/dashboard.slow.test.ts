@@ -63,6 +63,7 @@ test('fetches what it missed in a background tab, and a gap below its newest mes
     await open('about:blank');
     await untilTrue('the tab to unsubscribe', () => feed.wants.at(-1)?.everyMs === 0);
     assert.is(await tab.evaluate('document.visibilityState'), 'hidden');
+    feed.isSilent = true; // Its beat would repeat the old view, which a node never does once it has a newer message.
     feed.log = [aLogLine(4)];
     await tab.bringToFront();
     await untilTrue('the tab to subscribe again', () => feed.wants.at(-1)?.everyMs === 200);
