@@ -265,6 +265,9 @@ export class LeaseRun implements LeaseControl {
   get isSuspect(): boolean {
     return needsShare(this.lease) || this.lease.alone === true;
   }
+  get isLimited(): boolean {
+    return Boolean(this.lease.limited ?? this.lease.rate_ms);
+  }
   isFirst({ offset }: { readonly offset: string }): boolean {
     return this.lease.messages[0]?.offset === offset;
   }

@@ -124,6 +124,8 @@ export interface LeaseControl {
   readonly hasCrashedAlone: boolean;
   /** Whether the message may be what crashes its workers, and so runs beside few others or none. */
   readonly isSuspect: boolean;
+  /** Whether the lease counts against a rate, or a limit on concurrency. */
+  readonly isLimited: boolean;
   isFirst(delivery: Delivery<unknown>): boolean;
   /** Call this at once in a handler whose real work starts later. The group's rate counts the start from the call of the result (R84). */
   delayStart(): () => void;

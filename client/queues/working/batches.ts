@@ -6,6 +6,9 @@
  *               '--> dropped, if the job is cancelled, its lease is lost, or the worker stops
  *
  * A running batch takes `max` slots, however few jobs it has. So a busy worker leaves further jobs to other workers.
+ *
+ * The jobs of a forming batch count against the queue's limits. If a limit holds further jobs back, waiting for them would only waste it,
+ * so the batch is due at once.
  */
 import type { InContext } from '../../runtime/asyncContext.ts';
 import { isError } from '../../runtime/realms.ts';
@@ -20,7 +23,13 @@ export interface BatchSettings {
   readonly waitMs: number;
   /** How many batches run at once. */
   readonly concurrency: number;
+  /** Asks the nodes whether a limit holds back all ready jobs. */
+  isLimitReached(): Promise<boolean>;
 }
+
+/** A batch under a limit asks about it this soon after its newest job has joined, and then at the longer interval. */
+const firstLimitCheckMs = 10;
+const limitCheckMs = 1_000;
 
 type Handler = (jobs: readonly RunningJob<never>[]) => unknown;
 
@@ -44,6 +53,7 @@ export class Batches implements Batching {
   #dueAt = Infinity;
   #isDue = false;
   #cancelTimer: (() => void) | undefined;
+  #cancelLimitCheck: (() => void) | undefined;
 
   constructor(runtime: Runtime, handle: Handler, settings: BatchSettings) {
     this.#runtime = runtime;
@@ -79,8 +89,21 @@ export class Batches implements Batching {
     };
     // The suspects of a crash run a few at a time, and each would wait for company in vain.
     this.#startBy(joinedAt + (lease.isSuspect ? 0 : this.#settings.waitMs));
+    if (lease.isLimited) this.#checkLimitAfter(firstLimitCheckMs);
     whenAborted(lease.interruption, () => this.#drop(member, lease.interruption.reason));
     this.#advance();
+  }
+
+  #checkLimitAfter(ms: number): void {
+    this.#cancelLimitCheck?.();
+    this.#cancelLimitCheck = this.#runtime.setTimer(ms, async () => {
+      if (this.#isDue) return;
+      this.#checkLimitAfter(limitCheckMs);
+      const dueAt = this.#dueAt;
+      const isReached = await this.#settings.isLimitReached().catch(() => false);
+      // The batch that has asked may have started meanwhile.
+      if (isReached && dueAt === this.#dueAt) this.#startBy(this.#runtime.monotonicNow());
+    });
   }
 
   #drop(member: Member, reason: unknown): void {
@@ -92,6 +115,7 @@ export class Batches implements Batching {
     lease.onCheck = undefined;
     if (this.#forming.size > 0) return true;
     this.#cancelTimer?.();
+    this.#cancelLimitCheck?.();
     this.#dueAt = Infinity;
     this.#isDue = false;
     return true;

@@ -2,8 +2,9 @@
 
 import { folderOf } from '../../../database/schema/jobNames.ts';
 import { within } from '../../runtime/waiting.ts';
+import { askLines } from '../../streams/lines.ts';
 import type { Consumer, Delivery } from '../../types.ts';
-import { checkInteger, checkLimit, workerOptions } from '../../workers/options.ts';
+import { checkInteger, workerOptions } from '../../workers/options.ts';
 import type { Completion, LeaseControl, LeasedJob, Restart } from '../../workers/plan.ts';
 import { OwnJobs } from '../adding/ownJobs.ts';
 import type { QueueContext } from '../context.ts';
@@ -34,16 +35,20 @@ export function workOnQueue(...[context, handle, options]: Parameters<Work>): Co
 export function workOnBatches(...[context, handle, options]: Parameters<WorkAll>): Consumer {
   if (typeof handle !== 'function') throw new TypeError('workAll takes a handler first, and then its options');
   checkWithHints('workAll', options, [...workOptions, 'max', 'waitMs']);
-  const { max: wanted = 100, waitMs = 0, concurrency = 1, ...settings } = options;
+  const { max = 100, waitMs = 0, concurrency = 1, ...settings } = options;
   checkInteger('concurrency', concurrency, 1, 1_000);
-  checkInteger('max', wanted, 1, 1_000);
+  checkInteger('max', max, 1, 1_000);
   checkInteger('waitMs', waitMs, 0, 3_600_000);
-  // A batch that the queue's limit keeps from filling would always wait.
-  const { limit } = settings;
-  if (limit) checkLimit('limit', limit);
-  const max = Math.min(wanted, limit?.concurrency ?? wanted, limit?.rate?.max ?? wanted);
-  const batches = new Batches(context.source().runtime, handle, { max, waitMs, concurrency });
+  const batching = { max, waitMs, concurrency, isLimitReached: () => isLimitReached(context) };
+  const batches = new Batches(context.source().runtime, handle, batching);
   return startWorker([context, batches.join, { ...settings, concurrency: max * concurrency }], batches);
+}
+
+/** It lists the groups of the queue's prefix, because describing the group would go through all its jobs. */
+async function isLimitReached({ source, layout }: QueueContext): Promise<boolean> {
+  const groups = await askLines(source(), 'GET /v1/groups', { query: { stream: layout.prefix }, names: ['group'] }, {});
+  const cause = groups.find(({ group }) => group === layout.name)?.waits_for;
+  return ['rate', 'concurrency', 'tenant_rate', 'tenant_concurrency'].includes(cause ?? '');
 }
 
 function startWorker([context, handle, options]: Parameters<Work>, batching?: Batches): Consumer {

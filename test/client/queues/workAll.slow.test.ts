@@ -4,7 +4,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect, PermanentFailure, type RunningJob } from '../../../client/node.ts';
 import { testLog } from '../../../testing/index.ts';
-import { untilTrue } from '../../support/waiting.ts';
+import { pause, untilTrue } from '../../support/waiting.ts';
 import { failureOf } from '../outcomes.ts';
 import { printingTests } from '../workers/printing.ts';
 import { aGate, numbers } from '../workers/workers.ts';
@@ -97,10 +97,43 @@ test('drops a waiting job that is cancelled, and releases the others when it sto
 test("does not wait for more jobs than the queue's limit allows", async ({ log }) => {
   for (const [name, limit] of Object.entries({ q: { concurrency: 3 }, r: { rate: { max: 3, perMs: 50 } } })) {
     const queue = log.queue<number, number>(name);
-    const added = await queue.addAll(numbers(6));
+    const added = await queue.addAll(numbers(7));
     queue.workAll((jobs) => jobs.map(() => jobs.length), { waitMs: hour, limit });
-    for (const job of added) assert.is(await job.result(), 3);
+    for (const job of added.slice(0, 6)) assert.is(await job.result(), 3);
   }
+});
+
+test("does not wait for jobs that a tenant's limit, a cost or another worker's batch holds back", async ({
+  log,
+  connect,
+}) => {
+  const rate = { max: 7, perMs: 50 };
+  const cases = {
+    shared: { limit: { rate } },
+    tenants: { tenantLimit: { concurrency: 3 } },
+    own: {},
+  };
+  for (const [name, limits] of Object.entries(cases)) {
+    const queue = log.queue<number>(name);
+    const added = await queue.addAll(numbers(30), { tenant: 'a', cost: 2 });
+    if (name === 'own') {
+      await queue.pause();
+      await queue.tenant('a').setLimit({ rate });
+      await queue.resume();
+    }
+    for (const client of [log, connect()]) client.queue(name).workAll(() => {}, { waitMs: hour, ...limits });
+    await added[20]?.result();
+  }
+});
+
+test('waits under a limit that is not reached', async ({ log }) => {
+  const queue = log.queue<number, number>('q');
+  queue.workAll((jobs) => jobs.map(() => jobs.length), { max: 2, waitMs: hour, limit: { concurrency: 5 } });
+  const first = await queue.add(1);
+  await untilTrue('the job to wait', async () => (await first.status()).state === 'running');
+  await pause(100);
+  await queue.add(2);
+  assert.is(await first.result(), 2);
 });
 
 test('leaves room for other calls while it has a million free slots', async ({ log }) => {
