@@ -3,7 +3,7 @@
  * or of a range of time rely on both. The writes go one after the other, so an interrupted run leaves a beginning of that order.
  *
  * Timers, closing and times to live wait for streamsWrite.ts, so that no stream fires or expires between two of its messages. So do
- * jobs and dead letters, which have their times in their values.
+ * jobs and dead letters, which have their times in their values, and the snapshots that name restored events (replicaSnapshots.ts).
  */
 import { offsetText } from '../../database/schema/envelopes.ts';
 import { deadLettersOf } from '../../database/schema/groupRows.ts';
@@ -63,7 +63,9 @@ async function sortMissing(sorted: SortedMessages, plan: StreamsPlan, job: Resto
   for await (const piece of piecesIn(streamsPathOf(job.path), job)) {
     const { values, offsets, times, finish, timers, isLast } = piece;
     const { stream, closed, ttl_seconds } = piece.settings;
-    if (placeOf(stream) || letterStreams.has(stream) || values.length === 0) continue;
+    if (placeOf(stream) || letterStreams.has(stream) || plan.snapshots.mustWait(stream) || values.length === 0)
+      continue;
+    plan.snapshots.countEvents(piece);
     const settings = { ...wantedOf(piece.settings, plan), ttl_seconds: undefined };
     if (hasTimeRunOut(settings, plan)) {
       current = undefined;

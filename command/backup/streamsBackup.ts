@@ -293,7 +293,8 @@ class Draft {
     const { row, timers, known, pages, isOvertaken } = beginning;
     const { file, totals } = this;
     const { finished_to, finish, positions } = row;
-    file.append(jsonLine({ ...settingsOf(row), finished_to, finish, positions }));
+    const settings = settingsOf({ ...row, truncated: beginning.isTrimmed || undefined });
+    file.append(jsonLine({ ...settings, finished_to, finish, positions }));
     const start = file.size;
     if (earlier && known) file.appendFrom(earlier.file, known.start, known.end);
     let count = known?.count ?? 0;

@@ -9,7 +9,7 @@
  *   {"streams":1,"messages":1}                                                  the trailer, which shows that no line is lost
  *
  * A message keeps its exact bytes. `base64` replaces `value` if they are not JSON, or contain a line break. A stream
- * whose oldest messages were truncated has `"truncated":true`. savedGroups.ts describes what groups add to the header and to streams,
+ * whose oldest messages were truncated or trimmed has `"truncated":true`. savedGroups.ts describes what groups add to the header and to streams,
  * and savedFinish.ts what a finish adds. In a job queue, only the first message of a job's record has its `time` (addedTimes.ts).
  * Before 0.14.0, no other message had one.
  */

@@ -16,6 +16,7 @@ import { withPausesOfDeadGroups } from './migration/deadGroups.ts';
 import { warningOfUnsavedGroups } from './migration/oldHeaders.ts';
 import { NameSet } from './nameSet.ts';
 import { QueuesRestore } from './queuesRestore.ts';
+import { ReplicaSnapshots } from './replicaSnapshots.ts';
 import { RowFinder } from './rowFinder.ts';
 import type { KeepLimits } from './savedFinish.ts';
 import { SequenceOrder } from './sequenceOrder.ts';
@@ -39,6 +40,7 @@ export interface StreamsPlan {
   readonly addedTimes: AddedTimes;
   readonly sequenceOrder: SequenceOrder;
   readonly waitingJobs: WaitingJobs;
+  readonly snapshots: ReplicaSnapshots;
   readonly checkpoint: Checkpoint;
   /** What the checkpoint of an earlier run says. */
   readonly verified: Totals | undefined;
@@ -72,6 +74,7 @@ export async function planStreams(job: RestoreJob): Promise<StreamsPlan | undefi
   const format = await requireFloor(job); // After a linearizable read, a new cluster has agreed on its format.
   const sequenceOrder = new SequenceOrder();
   const waitingJobs = new WaitingJobs(queues.saved.keys());
+  const snapshots = new ReplicaSnapshots(header.log_id, calls);
   const plan = {
     calls,
     names,
@@ -80,6 +83,7 @@ export async function planStreams(job: RestoreJob): Promise<StreamsPlan | undefi
     addedTimes,
     sequenceOrder,
     waitingJobs,
+    snapshots,
     checkpoint,
     verified,
     overdue,
@@ -94,6 +98,7 @@ export async function planStreams(job: RestoreJob): Promise<StreamsPlan | undefi
     queues.learn(settings.stream);
     addedTimes.learn(piece);
     sequenceOrder.learn(piece);
+    snapshots.learn(piece);
     waitingJobs.learn(addedTimes.addTo(piece));
     hasOtherStreams ||= queueNameOf(settings.stream) === undefined;
     if (!isLast || verified) continue;
@@ -141,12 +146,12 @@ const completed = (
 });
 
 export function piecesToRestore(
-  { groups, addedTimes, sequenceOrder }: StreamsPlan,
+  { groups, addedTimes, sequenceOrder, snapshots }: StreamsPlan,
   job: RestoreJob,
 ): AsyncGenerator<StreamPiece> {
   async function* adaptedPieces(): AsyncGenerator<StreamPiece> {
     for await (const saved of piecesIn(streamsPathOf(job.path), job))
-      yield sequenceOrder.sort(addedTimes.addTo(groups.fitLetters(saved)));
+      yield snapshots.carryOver(sequenceOrder.sort(addedTimes.addTo(groups.fitLetters(saved))));
   }
   return groups.notes.lost > 0 ? groups.notes.addTo(adaptedPieces()) : adaptedPieces();
 }

@@ -39,7 +39,7 @@ export async function restoreStreams(plan: StreamsPlan, job: RestoreJob): Promis
     await groups.resume();
     await checkpoint.remove();
     const expired = plan.names.size - totals.streams;
-    if (expired > 0) warn(`Not restored: ${counted(expired, 'expired stream')}.\n`);
+    if (expired > 0) warn(`Left out, because their expiry or cleanup was due: ${counted(expired, 'stream')}.\n`);
     if (plan.header.stale) warn('The streams were saved with --stale: their newest messages may be missing.\n');
     warn(
       'Streams have new offsets, so readers must start again. Forks are now ordinary streams.\n' +

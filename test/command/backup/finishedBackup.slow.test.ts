@@ -137,7 +137,7 @@ Backup('the cleanup may run during a backup and a restore, but spares what a pau
     };
     const ran = await runWith(other, waitBeforePositions, ['restore', file]);
     assert.is(ran.code, 0, ran.err);
-    assert.match(ran.err, 'Not restored: 1 expired stream');
+    assert.match(ran.err, 'expiry or cleanup was due: 1 stream');
     await other.succeeds(['restore', file]);
     await other.node.cluster.advance(20_000);
     assert.equal(

@@ -2,7 +2,10 @@
 import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
+import { connect } from '../../../client/node.ts';
 import { offsetText } from '../../../database/schema/envelopes.ts';
+import { failureOf } from '../../client/outcomes.ts';
+import { untilTrue } from '../../support/waiting.ts';
 import { largeSegments } from '../localNode.ts';
 import { behindProxy } from '../proxy.ts';
 import { run } from '../running.ts';
@@ -162,7 +165,7 @@ Streams(
     assert.equal([code, err], [0, 'Older messages of 1 stream have been trimmed. The backup has the rest.\n']);
     assert.match(
       readFileSync(`${file}.streams`, 'utf8'),
-      /^.*\n.*"events".*\n.*"remains"}\n{"streams":1,"messages":1}\n$/,
+      /^.*\n.*"events".*"truncated":true.*\n.*"remains"}\n{"streams":1,"messages":1}\n$/,
     );
   },
 );
@@ -226,6 +229,30 @@ Streams('restore keeps the order of a prefix and the times of messages, also if 
     assert.equal(await read(other, '*'), all);
     for (const path of [`*?${range}`, `a?envelope=true&${range}`])
       assert.equal(await read(other, path), await read(user, path));
+  })();
+});
+
+Streams('a replica whose first events are gone opens from its restored snapshot, or not at all', async (user) => {
+  const logic = { initial: 0, version: '1', reduce: (sum: number, event: number) => sum + event };
+  await using log = connect(user.urls);
+  // The file has the streams by name, so these lie before and after their snapshots.
+  for (const name of ['account', 'total', 'gap']) {
+    const stream = log.stream<number>(name);
+    const snapshotAt = await stream.append(Array(1_000).fill(1));
+    const replica = await log.state(name, logic);
+    await untilTrue('a snapshot', async () => (await log.listStreams({ prefix: `snapshots/${name}` })).length > 0);
+    replica.close();
+    await stream.append([10]);
+    const last = await stream.append([100]);
+    await stream.truncate({ before: name === 'gap' ? last : snapshotAt });
+  }
+  const file = join(user.folder, 'backup');
+  await user.succeeds(['backup', file]);
+  await asUser(async (other) => {
+    for (let run = 0; run < 2; run++) await other.succeeds(['restore', file]);
+    await using restored = connect(other.urls, { notice() {} });
+    for (const name of ['account', 'total']) assert.is((await restored.state(name, logic)).state, 1_110);
+    assert.is((await failureOf(restored.state('gap', logic))).code, 'OFFSET_GONE');
   })();
 });
 

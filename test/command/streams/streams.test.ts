@@ -185,7 +185,7 @@ Streams('restore leaves out a stream that has expired, which is not a failure', 
   user.file('backup.streams', lines.map((line) => `${JSON.stringify(line)}\n`).join(''));
   const { out, err } = await user.succeeds(['restore', user.file('backup', '')]);
   assert.match(out, '1 stream with 0 messages restored');
-  assert.match(err, /Not restored: 1 expired stream\./);
+  assert.match(err, /expiry or cleanup was due: 1 stream\./);
 });
 
 Streams('a write follows a 301 to the same call at another address', async (user) => {
