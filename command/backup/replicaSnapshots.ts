@@ -8,7 +8,6 @@ import { objectIn } from '../../client/raw.ts';
 import type { StreamCalls } from '../shared/streamCalls.ts';
 import { NameSet } from './nameSet.ts';
 import type { StreamPiece } from './streamsFile.ts';
-import { messagesOf } from './streamWriter.ts';
 
 const prefix = 'snapshots/';
 
@@ -76,8 +75,11 @@ export class ReplicaSnapshots {
     const [row] = await this.#calls.listPage({ prefix: stream, limit: 1 });
     if (row?.stream !== stream) return undefined;
     let passed = 0;
-    for await (const { offset } of messagesOf(row, this.#calls))
-      if (++passed === count) return { logId: this.#calls.logId, streamId: `${row.id}`, offset };
+    for await (const messages of this.#calls.pages(row)) {
+      const last = messages[count - 1 - passed];
+      if (last) return { logId: this.#calls.logId, streamId: `${row.id}`, offset: last.offset };
+      passed += messages.length;
+    }
     return undefined;
   }
 }
