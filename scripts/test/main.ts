@@ -24,7 +24,7 @@ if (isWhole) {
     depth: plan.depth,
     cores,
     ...run.counts,
-    stages: run.stageSeconds,
+    queues: run.queueSeconds,
     files,
   });
   if (plan.savesTimes) saveTimes(plan.depth, files);

@@ -1,9 +1,9 @@
 /**
  * Decides which test files share a process, and which processes run side by side. Pure.
  *
- *   stage 1   quick and slow files, in about one lane per core
- *   stage 2   real files, one at a time; in the background, the slow files that only compute
- *   stage 3   soak files, one at a time
+ *   stage 1   quick and slow files, in about one lane per core, and then real files, one at a time;
+ *             meanwhile in the background, the slow files that only compute
+ *   stage 2   soak files, one at a time
  *
  * A real node that is stalled causes an election, which many tests forbid. But real files also wait for much of their time. So the
  * only files beside them have a low priority, and use virtual time, so that they do not mind being stalled themselves.
@@ -17,19 +17,17 @@ import { type Tier, tierOf } from './tiers.ts';
 
 /** Processes that take turns in a number of lanes. */
 export interface Queue {
+  readonly name: string;
   /** How many processes run at a time. */
   readonly lanes: number;
   /** The files of each process, in the order in which the processes start. */
   readonly processes: readonly (readonly string[])[];
-  /** If true, the processes have a low priority. */
+  /** If true, the processes have a low priority, and the next queues of the stage do not wait for them. */
   readonly isBackground: boolean;
 }
 
-/** The queues of a stage run side by side, and the next stage starts when all of them are done. */
-export interface Stage {
-  readonly name: string;
-  readonly queues: readonly Queue[];
-}
+/** The queues of a stage start in their order, and the next stage starts when all of them are done. */
+export type Stage = readonly Queue[];
 
 /** How many seconds a file is expected to take. */
 export type Estimate = (path: string) => number;
@@ -60,7 +58,12 @@ function dealt(paths: readonly string[], count: number, estimate: Estimate): str
 
 export function scheduleOf(paths: readonly string[], cores: number, estimate: Estimate): Stage[] {
   const filesOf = (tier: Tier): string[] => paths.filter((path) => tierOf(path) === tier);
-  const oneAtATime = (tier: Tier): Queue => ({ lanes: 1, processes: oneEach(filesOf(tier)), isBackground: false });
+  const oneAtATime = (tier: Tier): Queue => ({
+    name: `${tier} files`,
+    lanes: 1,
+    processes: oneEach(filesOf(tier)),
+    isBackground: false,
+  });
 
   // Many files wait for some of their time, so one more lane keeps the cores busy.
   const lanes = cores + 1;
@@ -76,18 +79,19 @@ export function scheduleOf(paths: readonly string[], cores: number, estimate: Es
   const background = filesOf('real').length > 0 ? filesOf('slow').filter(onlyComputes) : [];
   const foreground = filesOf('slow').filter((path) => !background.includes(path));
   const sideBySide: Queue = {
+    name: foreground.length > 0 ? 'quick and slow files' : 'quick files',
     lanes,
     processes: [...dealt(filesOf('quick'), lanes, estimate), ...processesOf(foreground)],
     isBackground: false,
   };
-  const inBackground: Queue = { lanes: cores, processes: processesOf(background), isBackground: true };
+  const inBackground: Queue = {
+    name: 'files in the background',
+    lanes: cores,
+    processes: processesOf(background),
+    isBackground: true,
+  };
 
-  const stages: Stage[] = [
-    { name: foreground.length > 0 ? 'quick and slow files' : 'quick files', queues: [sideBySide] },
-    { name: 'real files', queues: [oneAtATime('real'), inBackground] },
-    { name: 'soak files', queues: [oneAtATime('soak')] },
-  ];
-  return stages
-    .map(({ name, queues }) => ({ name, queues: queues.filter(({ processes }) => processes.length > 0) }))
-    .filter(({ queues }) => queues.length > 0);
+  return [[inBackground, sideBySide, oneAtATime('real')], [oneAtATime('soak')]]
+    .map((queues) => queues.filter(({ processes }) => processes.length > 0))
+    .filter((queues) => queues.length > 0);
 }

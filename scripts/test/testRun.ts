@@ -38,14 +38,9 @@ export function saveResult(name: string, result: unknown): void {
   writeFileSync(join(root, 'results', name), `${JSON.stringify(result, null, 2)}\n`);
 }
 
-function describe({ lanes, processes, isBackground }: Queue): string {
-  const how = isBackground ? 'others in the background' : `to run, ${Math.min(lanes, processes.length)} at a time`;
-  return `${processes.flat().length} ${how}`;
-}
-
 export class TestRun {
   readonly outcomes: FileOutcome[] = [];
-  readonly stageSeconds: Record<string, number> = {};
+  readonly queueSeconds: Record<string, number> = {};
   readonly #depth: Depth;
   #skipped = 0;
 
@@ -83,21 +78,26 @@ export class TestRun {
     const able = wanted.filter((name) => runsOn(process.platform, name));
     if (able.length < wanted.length) say(`skipped: ${wanted.length - able.length} files that need a Unix system`);
     this.#skipped += wanted.length - able.length;
-    for (const { name, queues } of scheduleOf(able, cores, estimateAt(this.#depth))) {
-      const beganAt = performance.now();
-      say(`${name}: ${queues.map(describe).join(', and ')} …`);
-      await Promise.all(queues.map((queue) => this.#queue(queue)));
-      this.stageSeconds[name] = seconds(performance.now() - beganAt);
-      say(`${name}: ${this.stageSeconds[name]} s\n`);
+    for (const stage of scheduleOf(able, cores, estimateAt(this.#depth))) {
+      const background: Promise<void>[] = [];
+      for (const queue of stage) {
+        if (queue.isBackground) background.push(this.#queue(queue));
+        else await this.#queue(queue);
+      }
+      await Promise.all(background);
     }
   }
 
-  async #queue({ lanes, processes, isBackground }: Queue): Promise<void> {
+  async #queue({ name, lanes, processes, isBackground }: Queue): Promise<void> {
+    const beganAt = performance.now();
+    say(`${name}: ${processes.flat().length} to run, ${Math.min(lanes, processes.length)} at a time …`);
     const waiting = processes.values();
     const lane = async (): Promise<void> => {
       for (const names of waiting) await this.#process(names, isBackground);
     };
     await Promise.all(Array.from({ length: lanes }, lane));
+    this.queueSeconds[name] = seconds(performance.now() - beganAt);
+    say(`${name}: ${this.queueSeconds[name]} s\n`);
   }
 
   async #process(names: readonly string[], isBackground: boolean): Promise<void> {

@@ -45,7 +45,7 @@ import { run } from '../command/running.ts';
 import { withInProcessCluster, withRunningInProcess } from '../support/inProcessCluster.ts';
 import { succeeds, urlsOf } from '../support/operator.ts';
 import { type RealNode, untilTrue } from '../support/realCluster.ts';
-import { endsOf, isSoak } from '../support/seeds.ts';
+import { endsOf, heavy, isSoak } from '../support/seeds.ts';
 import { type Lease, postJson } from '../support/shopLoad.ts';
 import { agreedFormat, becomesReady } from '../support/upgrade.ts';
 import { drain, forwards, ok, textAt, valuesOf } from '../support/wholeReads.ts';
@@ -386,7 +386,7 @@ for (const version of recordedVersions) {
 
   // An image is only a cache. A release that changes its layout reads the log instead, as this one does for earlier versions.
   if (version >= 10)
-    Formats(`version ${version} has the same streams and groups without its image`, async () => {
+    heavy(Formats)(`version ${version} has the same streams and groups without its image`, async () => {
       setClockAfter(recording);
       await withInProcessCluster({ nodes: 1 }, async (cluster) => {
         const node = withSavedArchive(cluster, version);
@@ -420,7 +420,7 @@ for (const version of endsOf(recordedVersions)) {
         cluster.start();
         await cluster.ready();
         assert.is(await agreedFormat(node), runningFormatOf(version));
-        await continuesAll(node, recording, version);
+        await (isSoak ? continuesAll(node, recording, version) : continuesRecording(node, recording));
       });
     },
   );
@@ -435,7 +435,7 @@ for (const version of endsOf(recordedVersions)) {
       await succeeds(nodes, ['backup', again]);
       for (const suffix of ['', '.streams'])
         mustMatch(preservedIn(again + suffix), preservedIn(saved + suffix), `messages.ndjson${suffix}`);
-      if (version < 7) return;
+      if (version < 7 || !isSoak) return;
 
       // The messages that were leased are delivered again.
       for (const name of parts) {

@@ -4,19 +4,19 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import type { Test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { heavy, isSoak } from '../support/seeds.ts';
+import { heavy } from '../support/seeds.ts';
 import { emptyFolder, installTools, root, runProgram } from './project.ts';
 
-/** Tracing the bundle takes seconds. It must be found without reading these two, so CI hides their contents, as Turbopack does too. */
+/** The bundle must be found without reading these two, because Turbopack hides their contents. */
 const nodeFiles = /(?:threadEntry\.js|serveNode\.cjs)$/;
 
 export function testBuildTools(test: Test, folder: string): void {
   /** Traces a program, and runs it in a folder that has only the files that the tracer has found. */
-  async function runTraced(name: string, program: string, ownFiles: readonly string[]) {
+  async function runTraced(name: string, program: string, ownFiles: readonly string[], hidesNode = false) {
     writeFileSync(join(folder, name), program);
     const { nodeFileTrace } = createRequire(installTools()('nft'))('@vercel/nft');
     const readFile = async (path: string) => (nodeFiles.test(path) ? '' : existsSync(path) ? readFileSync(path) : null);
-    const options = { base: folder, processCwd: folder, ...(!isSoak && { readFile }) };
+    const options = { base: folder, processCwd: folder, ...(hidesNode && { readFile }) };
     const files: string[] = [...(await nodeFileTrace([join(folder, name)], options)).fileList];
     assert.equal(files.filter((file) => !/^(?:node_modules\/|package\.json)/.test(file)).sort(), ownFiles);
 
@@ -25,10 +25,12 @@ export function testBuildTools(test: Test, folder: string): void {
     return runProgram(deployed, process.execPath, name);
   }
 
-  test('runs a job and both kinds of node from only the files that a tracer finds', async () => {
+  heavy(test)('runs a job and both kinds of node from only the files that a tracer finds', async () => {
     const program = "import { run } from './deployed.mjs'; console.log(await run(process.env.FREE_PORTS.split(' ')));";
-    const output = await runTraced('traced.mjs', program, ['deployed.mjs', 'traced.mjs']);
-    assert.equal(output, { stdout: 'sent to ann@example.com\n', stderr: '' });
+    for (const hidesNode of [false, true]) {
+      const output = await runTraced('traced.mjs', program, ['deployed.mjs', 'traced.mjs'], hidesNode);
+      assert.equal(output, { stdout: 'sent to ann@example.com\n', stderr: '' });
+    }
   });
 
   heavy(test)('can be required, and starts its test kit, from only the files that a tracer finds', async () => {

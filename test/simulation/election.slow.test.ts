@@ -4,10 +4,10 @@ import type { NodeId } from '../../protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
 import { assertAgrees, assertHeals, busy, five } from '../support/scenes.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
-import { heavy, seeds } from '../support/seeds.ts';
+import { heavy, sampled, seeds } from '../support/seeds.ts';
 
 /** Tests which node leads and when, from the first election to nodes that leave and return (PROTOCOL §5). */
-const Election = suite('election');
+const Election = sampled(suite('election'), 2);
 
 Election('elects the highest node first, with no other leader before it (R14, R15, R21)', () => {
   for (const seed of seeds(5)) {

@@ -2,10 +2,10 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { defaultTiming } from '../../protocol/election/timing.ts';
 import { Scenario } from '../support/scenario.ts';
-import { endsOf, isSoak, seeds } from '../support/seeds.ts';
+import { endsOf, isSoak, sampled, seeds } from '../support/seeds.ts';
 import type { ClusterOptions } from '../support/simulatedCluster.ts';
 
-const Handover = suite('leadership transfer');
+const Handover = sampled(suite('leadership transfer'), 2);
 
 /** Timing that starts leadership transfers early. */
 const timing = { ...defaultTiming, stableMs: 300 };

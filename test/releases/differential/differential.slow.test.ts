@@ -12,7 +12,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { lastRelease } from '../../../tools/harness/releases.ts';
-import { isSoak } from '../../support/seeds.ts';
+import { heavy, isSoak } from '../../support/seeds.ts';
 import { casesWithoutTokens, casesWithTokens } from './cases.ts';
 import { Comparison, type Difference } from './comparison.ts';
 import { type Correction, corrections } from './corrections.ts';
@@ -95,7 +95,7 @@ async function compare(tokenFor: TokenFor, casesOf: CasesOf): Promise<void> {
 const Differential = suite(`today's node, compared with ${lastRelease},`);
 
 Differential('answers the same without tokens', () => compare('nothing', casesWithoutTokens));
-Differential('answers the same if writes need a token', () => compare('writes', casesWithTokens));
+heavy(Differential)('answers the same if writes need a token', () => compare('writes', casesWithTokens));
 Differential('answers the same if all calls need a token', () => compare('all', casesWithTokens));
 
 Differential('needs every entry of corrections.ts', () => {

@@ -16,7 +16,7 @@ import { lastRelease } from '../../../tools/harness/releases.ts';
 import { withExample } from '../../examples/runner.ts';
 import { run } from '../../support/clusterScript.ts';
 import { type Example, examples, examplesIn, faultsOf, withLocalPorts } from '../../support/manual.ts';
-import { isSoak } from '../../support/seeds.ts';
+import { isSoak, sampled } from '../../support/seeds.ts';
 import { withTestCluster } from '../../support/testCluster.ts';
 import { collectFiles, keptFilesOf } from './collect.ts';
 import { compile, copyRunner, writeProject } from './project.ts';
@@ -35,7 +35,7 @@ const hasExampleChanged = (name: string): boolean =>
 const project = mkdtempSync(join(tmpdir(), 'dlog-released-'));
 everyFolder.add(project);
 
-const Programs = suite(`the programs of ${lastRelease}`);
+const Programs = sampled(suite(`the programs of ${lastRelease}`), 2);
 
 Programs('compile', async () => {
   const manualFiles = Object.fromEntries(manualPrograms.map(({ name, code }) => [`manual/${name}.ts`, code]));

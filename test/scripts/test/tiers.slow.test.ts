@@ -61,7 +61,7 @@ Tiers('skip Unix-only tests on Windows', () => {
 /** Schedules files such as `simulation/7.slow`, whose number is their time, on two cores. Returns a line for each queue. */
 function scheduled(...names: readonly string[]): string[][] {
   const paths = names.map((name) => `test/${name}.test.ts`);
-  const linesOf = ({ queues }: Stage): string[] =>
+  const linesOf = (queues: Stage): string[] =>
     queues.map(({ lanes, processes, isBackground }) => {
       const list = processes.map((process) => process.map((path) => names[paths.indexOf(path)]).join('+')).join(' ');
       return `${lanes}${isBackground ? ' in the background' : ''}: ${list}`;
@@ -87,8 +87,7 @@ Schedule('lets slow files that use a cluster share processes, unless they change
 
 Schedule('runs only computing files beside a real one, in the background, and nothing beside a soak file', () => {
   assert.equal(scheduled('1', '2.slow', '3.real', '4.real', '5.soak', 'model/6.slow', 'simulation/7.slow'), [
-    ['3: 1 2.slow'],
-    ['1: 3.real 4.real', '2 in the background: simulation/7.slow model/6.slow'],
+    ['2 in the background: simulation/7.slow model/6.slow', '3: 1 2.slow', '1: 3.real 4.real'],
     ['1: 5.soak'],
   ]);
 });

@@ -4,7 +4,7 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { endsOf, isSoak } from '../../support/seeds.ts';
+import { isSoak } from '../../support/seeds.ts';
 import { withReplaced } from '../bugs/mutant.ts';
 import { libraryBugs, maxSeeds, optionsFor } from './bugs/table.ts';
 import { runLibrary } from './run.ts';
@@ -12,7 +12,7 @@ import { runLibrary } from './run.ts';
 const Bugs = suite('seeded bugs: the library');
 const folder = 'test/simulation/library/bugs';
 
-for (const bug of endsOf(libraryBugs))
+for (const bug of isSoak ? libraryBugs : libraryBugs.slice(0, 1))
   Bugs(`${bug.name}: the simulation finds it (${bug.breaks})`, async () => {
     const replacements = new Map([[`${bug.replaces}.ts`, `${folder}/${bug.file}.ts`]]);
     const mutant = withReplaced(replacements, `${folder}/hunt.ts`);
