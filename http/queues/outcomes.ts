@@ -29,17 +29,20 @@ export const awaitJobs = route(api.awaitJobs, async ({ edge, ctx, turn, params, 
   if (ctx.hasLeft) return answered;
   const streams = turn.counting(streamsFor(edge, query.timeout));
   const queue = (): Queue => orThrow(readyQueue(edge, params.name));
-  const outcomes = await readPiece(
+  const recorded = [...finished].filter((entry): entry is [string, FinishedJob] => entry[1] !== null);
+  const piece = await readPiece(
     turn,
-    [...finished].filter((entry): entry is [string, FinishedJob] => entry[1] !== null),
+    recorded,
     ([, job]) => job.record.bytes,
     async ([id, job]) => (await outcomeJson(streams, id, job)) ?? outcomeInLetter(streams, queue(), id),
   );
+  const byId = new Map(piece.map((outcome, i) => [recorded[i]?.[0], outcome]));
   // The sizes of letters are not known beforehand, so they are read one at a time.
   for (const [id, job] of finished) {
     const outcome = job ? undefined : await outcomeInLetter(streams, queue(), id);
-    if (outcome && !hasRecordNow(streams, queue(), id)) outcomes.push(outcome);
+    if (outcome && !hasRecordNow(streams, queue(), id)) byId.set(id, outcome);
   }
+  const outcomes = [...finished.keys()].flatMap((id) => byId.get(id) ?? []);
   return finishRead(edge, ctx, new JsonText(`{"outcomes":[${outcomes}]}`));
 });
 

@@ -27,9 +27,24 @@ export const corrections: readonly Correction[] = [
   {
     reason: '`/v1/restore` can append messages, so it takes an idempotency key, and checks it like any other write.',
     operations: ['restoreGroups'],
-    label: /key/,
+    label: /key/i,
     is: /^/,
     was: /^400 HEADER_INVALID/,
+    onlyInSoak: true,
+  },
+  {
+    reason: 'The repeats of an event filled the steps of its job.',
+    operations: ['sendEvent'],
+    label: /repeated$/,
+    is: /^listings/,
+    onlyInSoak: true,
+  },
+  {
+    reason: 'On the socket, a read that is a POST and has a malformed name asked for a token that it does not need.',
+    operations: ['awaitJobs'],
+    label: /name.*token none, on the socket/,
+    is: /^400 PARAMETER_INVALID/,
+    was: /^401 TOKEN_REQUIRED/,
     onlyInSoak: true,
   },
   {
