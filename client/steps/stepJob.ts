@@ -83,13 +83,17 @@ export function stepJobOf(job: RunningJob<unknown>, run: StepRun, schemas: Event
         }
         if (stored) return;
         const names = checkedEvents(events);
-        run.storeWait(writeOfWait(name, names, timeout === undefined ? undefined : checkedDue(timeout)), names);
+        const due = timeout === undefined ? undefined : checkedDue(timeout);
+        run.storeWait(writeOfWait(name, names, due), names, due?.at);
       });
       return waitOn(name, read);
     },
 
-    call(name: string, queue: AnyQueue, value: unknown, options: CallChildOptions = {}) {
-      run.begin(name, 'call', (stored) => stored || run.store(writeOfCall(name, { parent, queue }, value, options)));
+    call(name: string, queue: AnyQueue, value: unknown, options: CallChildOptions & { readonly relay?: boolean } = {}) {
+      run.begin(name, 'call', (stored) => {
+        if (!stored) run.store(writeOfCall(name, { parent, queue }, value, options));
+        if (options.relay) run.declareRelay(name);
+      });
       return waitOn(name, resultOf);
     },
 

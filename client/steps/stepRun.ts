@@ -7,7 +7,13 @@
  * - A run that ends before its handler leaves the promises pending, so that no `catch` can take that end for a failure (R170).
  */
 import { streamOf } from '../../database/schema/jobNames.ts';
-import { type EndEntry, type Step, type StepKind, stepLimits } from '../../database/schema/stepEntries.ts';
+import {
+  type EndEntry,
+  missedWaitOf,
+  type Step,
+  type StepKind,
+  stepLimits,
+} from '../../database/schema/stepEntries.ts';
 import { errorCode } from '../../protocol/unknown.ts';
 import { PermanentFailure } from '../common/handlerErrors.ts';
 import type { RunningJob } from '../queues/types.ts';
@@ -206,8 +212,11 @@ export class StepRun implements FunctionsOwner, WriterOwner {
   }
 
   /** Stores a new wait for events. If it looks renamed, that is put off until the handler has had its chance to call the older wait. */
-  storeWait(write: StepWrite, events: readonly string[]): void {
-    const wait = { name: write.name, events, write };
+  storeWait(usual: StepWrite, events: readonly string[], at: string | undefined): void {
+    const { name } = usual;
+    const isTooLate = at !== undefined && this.#stream.fold.isTooLate(name, events, Date.parse(at), this.addedAtMs);
+    const write = isTooLate ? { name, entry: missedWaitOf(name) } : usual;
+    const wait = { name, events, write };
     // The oldest wait takes an event, so none may overtake a doubtful one.
     if (this.#doubtful.length > 0 || this.#renamedWaits.find([wait])) this.#doubtful.push(wait);
     else this.store(write);
@@ -269,7 +278,12 @@ export class StepRun implements FunctionsOwner, WriterOwner {
   }
 
   beginTry(name: string): void {
-    this.#parts.needOutput().beginTry(name, this.#stream.fold.emitters.has(name));
+    this.#writer.resetOutput(name);
+  }
+
+  /** Declares that a call relays its child's output. */
+  declareRelay(name: string): void {
+    this.#parts.needOutput().noteEmitter(name);
   }
 
   /** A late value may come from a callback, where an error would end the process. */

@@ -41,8 +41,18 @@ export class StepWriter {
     this.#owner = owner;
   }
 
+  /** Voids what a step has emitted, in this run or in an earlier one. */
+  resetOutput(name: string): void {
+    if (this.#stream.fold.emitters.has(name)) this.#output.noteEmitter(name);
+    this.#output.reset(name);
+  }
+
+  /** The handler goes on without these steps, so their output no longer counts. */
   storeFailures(entries: readonly EndEntry[]): void {
-    for (const entry of entries) this.#stream.unwritten.push({ name: entry.step, entry });
+    for (const entry of entries) {
+      this.resetOutput(entry.step);
+      this.#stream.unwritten.push({ name: entry.step, entry });
+    }
     this.isStoringFailure ||= entries.length > 0;
   }
 

@@ -2,7 +2,7 @@
  * The messages of `jobs/QUEUE/output/ID` (R173). The library and the nodes share this module. Pure.
  *
  *   {"path":["answer"],"output":VALUE}   a value that a handler or a step has emitted
- *   {"path":["answer"],"reset":true}     a new try begins, so the earlier values whose path begins with this one no longer count
+ *   {"path":["answer"],"reset":true}     a try has failed, so the earlier values whose path begins with this one no longer count
  *   {"path":[],"truncated":true}         the output has reached its limit
  *
  * The path is empty for a plain handler, and has the name of the step otherwise. A relayed entry has the name of its call before that.

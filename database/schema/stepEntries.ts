@@ -35,7 +35,7 @@ export interface EndEntry {
   readonly ms?: number | undefined;
   /** A failure is delivered before it is stored. It takes its place in the order after this many messages (R169). */
   readonly after?: number | undefined;
-  /** Only a call that has failed before it added a child needs this. */
+  /** Only a call that has failed before it added a child needs this, and a wait whose time was up before it began. */
   readonly kind?: StepKind | undefined;
 }
 
@@ -180,7 +180,15 @@ export interface Child {
   reports: { readonly number: number; readonly outcome: StepOutcome | undefined }[];
 }
 
+interface KeptEvent {
+  readonly entry: EventEntry;
+  readonly time: number;
+}
+
 export const outcomeOfChild = ({ reports }: Child): StepOutcome | undefined => reports.at(-1)?.outcome;
+
+/** What is stored instead of a wait that `isTooLate`. */
+export const missedWaitOf = (name: string): EndEntry => ({ step: name, kind: 'waitFor' });
 
 /** The idempotency key of a step. `id` is the job's original id. Other systems store these keys, so this must never change. */
 export const stepKeyOf = (queue: string, id: string, addedAtMs: number, name: string): string =>
@@ -208,7 +216,7 @@ export class StepFold {
   #time = 0;
   /** By event, oldest first. */
   readonly #openWaits = new Map<string, Set<Step>>();
-  readonly #keptEvents: EventEntry[] = [];
+  readonly #keptEvents: KeptEvent[] = [];
   /** All events but the repeats, oldest first, each with the wait that has taken it. */
   readonly #events = new Map<EventEntry, Step | undefined>();
   readonly #unreadWaits = new Set<string>();
@@ -216,7 +224,18 @@ export class StepFold {
 
   /** The names of the events that no wait has taken, oldest first. */
   get keptEventNames(): string[] {
-    return this.#keptEvents.map(({ event }) => String(event));
+    return this.#keptEvents.map(({ entry }) => String(entry.event));
+  }
+
+  /**
+   * Whether a wait that ends `at` this time would take an event that has come later. It must then be stored as ended, without its events.
+   * The events that a restart has carried over have lost their times, so those up to `addedAtMs` count as early enough.
+   */
+  isTooLate(name: string, events: readonly string[], at: number, addedAtMs: number): boolean {
+    const stored = this.steps.get(name);
+    if (stored) return stored.events === undefined;
+    const kept = this.#keptEvents.find(({ entry }) => events.includes(entry.event));
+    return kept !== undefined && kept.time > Math.max(at, addedAtMs);
   }
 
   /** The events that a handler has not got, if it has seen `count` messages and has missed the outcomes of these waits. */
@@ -280,8 +299,8 @@ export class StepFold {
     const kind = events ? 'waitFor' : 'sleep';
     const step = this.#add({ name, kind, state: 'waiting', beganAt: this.#time, until, events });
     if (!events) return;
-    const kept = this.#keptEvents.findIndex(({ event }) => events.includes(event));
-    if (kept >= 0) return this.#giveEvent(this.#keptEvents.splice(kept, 1)[0] as EventEntry, step);
+    const kept = this.#keptEvents.findIndex(({ entry }) => events.includes(entry.event));
+    if (kept >= 0) return this.#giveEvent((this.#keptEvents.splice(kept, 1)[0] as KeptEvent).entry, step);
     for (const event of events) this.#openWaits.set(event, (this.#openWaits.get(event) ?? new Set<Step>()).add(step));
   }
 
@@ -294,7 +313,7 @@ export class StepFold {
     const entry = { event, data, id: textIn(id) };
     this.#events.set(entry, undefined);
     if (oldest) this.#giveEvent(entry, oldest);
-    else this.#keptEvents.push(entry);
+    else this.#keptEvents.push({ entry, time: this.#time });
   }
 
   #giveEvent(entry: EventEntry, wait: Step): void {

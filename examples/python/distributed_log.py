@@ -511,7 +511,8 @@ class _Output:
                 self.emitters.add(step)
             self._add(entry)
 
-    def begin_try(self, step: str) -> None:
+    def reset(self, step: str) -> None:
+        """Voids what a step has emitted, if it is known to have done so."""
         if step in self.emitters:
             self._add({"step": step, "reset": True})
 
@@ -1087,6 +1088,8 @@ class StepJob(Job):
         child = {**_new_job(value, options), "queue": _name_of(queue)}
         if self.headers and isinstance(own := child.get("headers", {}), dict):
             child["headers"] = {**self.headers, **own}
+        if options.get("relay"):
+            self._try.output.emitters.add(name)
         return self._try.take("call", name, lambda: self._try.call_children("call", name, [{"job": child}]))
 
     def call_all(
@@ -1471,7 +1474,7 @@ class _StepTry(_Try):
         emit = functools.partial(self._emit, function.name)
         step = RunningStep(key, _format_record_name(self.queue, self.record), emit)
         self.function = function
-        self.output.begin_try(function.name)
+        self.output.reset(function.name)
         try:
             result = self._resolve(run(step))
         finally:
@@ -1571,6 +1574,9 @@ class _StepTry(_Try):
 
     def _store_failure(self) -> None:
         if self.unstored:
+            self.output.reset(self.unstored["name"])
+            with self._ending_on_error():
+                self._flush_output()
             self._store(self.unstored)
             self.unstored = self.last_try = None
 

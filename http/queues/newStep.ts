@@ -15,6 +15,7 @@ import {
   type EndEntry,
   type EventEntry,
   type FailedTryEntry,
+  missedWaitOf,
   type StepError,
   type UnreadEntry,
   type WaitEntry,
@@ -36,6 +37,8 @@ export interface Owner {
   /** The settings of its queue, and a number that chooses the jitter of a back-off. */
   readonly backoff: BackoffSettings;
   readonly seed: number;
+  /** Whether the step is a wait that would take an event from after its time. */
+  readonly isTooLate: boolean;
   /** Makes an id for the child at this place of the list. */
   newId(index: number): string;
 }
@@ -61,6 +64,7 @@ export function appendsForStep(owner: Owner, step: NewStep, attachments: Appends
   if (step.all) return appendsForAll(owner, stream, step.name, step.all);
   if (step.failed) return [appendOf(stream, failedTryEntryOf(owner, step, step.failed))];
   if (attachments.length > 0) return withEntry(stream, endEntryOf(step), attachments);
+  if (owner.isTooLate) return [appendOf(stream, JSON.stringify(missedWaitOf(step.name)))];
   const isWait = (step.events ?? step.after_ms ?? step.at) !== undefined;
   return [isWait ? appendOf(stream, waitEntryOf(step), timersOf(step)) : appendOf(stream, endEntryOf(step))];
 }

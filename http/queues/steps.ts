@@ -1,10 +1,13 @@
 /** `GET /v1/queues/NAME/steps`, `POST …/step` and `POST …/send`. Parking a job is one way to release it (workers.ts). */
 
 import { isError, type StreamsFacade, type StreamsView } from '../../actors/facade.ts';
+import type { BodyOf } from '../../api/call.ts';
 import { HttpError, orThrow } from '../../api/errors.ts';
 import { recordToFind } from '../../api/jobs.ts';
 import * as api from '../../api/steps.ts';
-import { isActive, stepsOf } from '../../database/reading/jobState.ts';
+import { originOf } from '../../database/reading/jobMessages.ts';
+import { isActive, type JobRow, stepsOf } from '../../database/reading/jobState.ts';
+import type { StreamMessage } from '../../database/reading/reading.ts';
 import { offsetText } from '../../database/schema/envelopes.ts';
 import { nameError } from '../../database/schema/limits.ts';
 import { noMessage } from '../../database/schema/requests.ts';
@@ -24,7 +27,7 @@ import { declareQueue, findQueue, readyQueue } from './calls.ts';
 import { requireDeadJob } from './deadJobs.ts';
 import { appendForEvent, appendsForStep, parseAppends } from './newStep.ts';
 import { finishRead, queueToRead, streamsFor } from './reads.ts';
-import { lastOf, recordNamed } from './snapshots.ts';
+import { readFirst, recordNamed } from './snapshots.ts';
 import { failingJson, stepJson } from './stepJson.ts';
 import { readSteps } from './storedSteps.ts';
 import { leasedJobOf, renew } from './workers.ts';
@@ -78,7 +81,8 @@ export const storeStep = route(api.storeStep, async (input) => {
   const firstId = childQueue && newIdFor(edge, write);
   const newId = (index: number): string =>
     (index === 0 && firstId) || newIdFor(edge, { ...write, body: Buffer.from(`${firstId} ${index}`) });
-  const owner = { record: record.name, headers, backoff: queue.group.row, seed: body.receipt.lease, newId };
+  const isTooLate = await isWaitTooLate(streamsFor(edge, write.timeoutMs), queue.view, record, body);
+  const owner = { record: record.name, headers, backoff: queue.group.row, seed: body.receipt.lease, isTooLate, newId };
   const appends = appendsForStep(owner, body, attachments);
   orThrow(denialToAppend(edge, ctx, appends));
   if (childQueue) {
@@ -89,10 +93,27 @@ export const storeStep = route(api.storeStep, async (input) => {
   return renew(input, renewalWith(body.receipt, appends));
 });
 
-async function readHeaders(streams: StreamsFacade, view: StreamsView, record: StreamRow): Promise<string | undefined> {
-  const [first] = await lastOf(streams, view, record, 1, record.first);
+async function readJob(streams: StreamsFacade, view: StreamsView, record: StreamRow): Promise<StreamMessage> {
+  const first = await readFirst(streams, view, record);
   if (!first) throw new HttpError('QUEUE_NOT_READY', "the job's record was moved or removed while it was being read");
-  return membersIn(first.value)?.get('headers');
+  return first;
+}
+
+async function readHeaders(streams: StreamsFacade, view: StreamsView, record: StreamRow): Promise<string | undefined> {
+  return membersIn((await readJob(streams, view, record)).value)?.get('headers');
+}
+
+async function isWaitTooLate(
+  streams: StreamsFacade,
+  view: StreamsView,
+  record: JobRow,
+  { name, events, at }: BodyOf<typeof api.storeStep>,
+): Promise<boolean> {
+  const row = stepsOf(view.table, record);
+  if (!row || !events || at === undefined || at >= view.wallClock.now()) return false;
+  const fold = await readSteps(streams, view, row);
+  const { addedAt } = originOf(await readJob(streams, view, record));
+  return fold !== 'outdated' && fold.isTooLate(name, events, at, Date.parse(addedAt));
 }
 
 /** In a queue that is not ready, the leader would take the event for an ordinary message. */

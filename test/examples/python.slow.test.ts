@@ -51,7 +51,17 @@ withPython('calls many children, attaches, restarts, reports unread events, and 
   withLocalNode(async ({ url }) => {
     await playAll(
       'steps.py',
-      ['families', 'refusals', 'attachments', 'restarts', 'progress', 'cache', 'output', 'full_output'],
+      [
+        'families',
+        'refusals',
+        'attachments',
+        'restarts',
+        'progress',
+        'cache',
+        'output',
+        'failed_output',
+        'full_output',
+      ],
       url,
     );
     assert.equal(await (await fetch(`${url}/v1/stream/audit`)).json(), [1, 2]);

@@ -404,6 +404,28 @@ def output():
     assert list(queue.follow("a", events[-3]["offset"])) == events[-2:]
 
 
+def failed_output():
+    """The output of a failed step or call is reset if the job goes on."""
+
+    def fail(job_or_step):
+        job_or_step.emit("half")
+        raise PermanentFailure("cut")
+
+    def handle(job):
+        with contextlib.suppress(StepFailed):
+            job.step("say", fail)
+        with contextlib.suppress(StepFailed):
+            job.call("ask", "stammerer", None, relay=True)
+
+    stop = threading.Event()
+    threading.Thread(target=lambda: Queue("stammerer").work(fail, stop=stop), daemon=True).start()
+    queue.add(1, id="a")
+    assert outcomes_of(["a"], handle) == [None]
+    stop.set()
+    seen = [(event.get("step"), event.get("value", event["type"])) for event in queue.follow("a")]
+    assert seen == [("say", "half"), ("say", "reset"), ("ask", "half"), ("ask", "reset"), (None, "end")], seen
+
+
 def full_output():
     """The reset of a further try gets through an output that is full."""
 

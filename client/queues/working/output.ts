@@ -64,15 +64,18 @@ export class Output {
     this.#values++;
     this.#valueBytes += bytes;
     if (step === undefined) return this.#add(`{"value":${json}}`);
-    this.#emitters ??= new Set();
-    const first = this.#emitters.has(step) ? '' : ',"first":true';
-    this.#emitters.add(step);
+    const first = this.#emitters?.has(step) ? '' : ',"first":true';
+    this.noteEmitter(step);
     this.#add(`{"value":${json},"step":${JSON.stringify(step)}${first}}`);
   }
 
-  /** Call this before each try of a step. It voids what the earlier tries have emitted. */
-  beginTry(step: string, hasEmittedInEarlierRun: boolean): void {
-    if (hasEmittedInEarlierRun) this.#emitters = (this.#emitters ?? new Set<string>()).add(step);
+  noteEmitter(step: string): void {
+    this.#emitters ??= new Set();
+    this.#emitters.add(step);
+  }
+
+  /** Voids what a step has emitted, if it is known to have done so. */
+  reset(step: string): void {
     if (this.#emitters?.has(step)) this.#add(JSON.stringify({ reset: true, step }));
   }
 

@@ -129,6 +129,21 @@ test('a call relays the output and the resets of its descendants under its name'
   assert.equal(await eventsOf(job), ['plain:x', 'plain:reset', 'plain:x', 'agent/think:t', 'agent/ask:y', 'done']);
 });
 
+test('the output of a failed step or call is reset if the job goes on, and stays if it dies', async (log) => {
+  const failAfter = ({ emit }: { emit(value: unknown): void }) => {
+    emit('half');
+    throw new PermanentFailure('cut');
+  };
+  const models = log.queue('models');
+  models.work(failAfter);
+  const { job } = await start(log, async ({ step, call }) => {
+    await step('first', failAfter).catch(() => {});
+    await call('second', models, 1, { relay: true }).catch(() => {});
+    await step('third', failAfter);
+  });
+  assert.equal(await eventsOf(job), ['first:half', 'first:reset', 'second:half', 'second:reset', 'third:half', 'dead']);
+});
+
 test('a detached child no longer relays once its parent has restarted', async (log) => {
   const models = log.queue('models');
   const { job, send } = await start(log, async ({ value, step, call, waitFor, restart }) => {

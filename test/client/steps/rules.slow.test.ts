@@ -242,6 +242,24 @@ test('if an event and its timeout have both come while no worker ran, the earlie
   assert.equal([await resultOf(early!), await resultOf(late!)], ['in time', 'late']);
 });
 
+test('a wait that begins after its time takes only an event that came before it, or before a restart', async (log) => {
+  const queue = stepQueue<string>(log, 'q');
+  queue.work(async ({ value, addedAt, sleep, waitFor, restart }) => {
+    const at = new Date(addedAt.getTime() + (value === 'restarted' ? -hour : hour));
+    await sleep('invoice', { afterMs: 3 * hour });
+    if (value === 'restart') return restart('restarted');
+    const payment = await waitFor('payment', 'paid', { at });
+    await sleep('pause', { afterMs: hour });
+    return payment?.data ?? `expired, then ${(await waitFor('refund', 'paid'))?.data}`;
+  });
+  const jobs = await queue.addAll(['early', 'late', 'restart'], (id) => ({ id }));
+  for (const id of ['early', 'restart']) await queue.send(id, 'paid', id);
+  await log.advance(2 * hour);
+  await queue.send('late', 'paid', 'late');
+  await log.advance(6 * hour);
+  assert.equal(await Promise.all(jobs.map((job) => resultOf(job))), ['early', 'expired, then late', 'restart']);
+});
+
 test('other work between the call of a wait and its await is not abandoned', async (log) => {
   const reached: string[] = [];
   const { job } = await start(log, async ({ sleep }) => {

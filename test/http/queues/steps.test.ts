@@ -6,7 +6,8 @@ import { timeAt, Wall } from '../jobCalls.ts';
 import { anyReceipt, bodyOf, type Json, QueueCalls } from './queueCalls.ts';
 
 const Steps = suite('steps over HTTP');
-const test = clusterTests(Steps, { ports: new Wall().ports });
+const wall = new Wall();
+const test = clusterTests(Steps, { ports: wall.ports });
 const now = timeAt(0);
 const hourMs = 3_600_000;
 
@@ -265,5 +266,24 @@ Steps(
     assert.is(errorOf(await add()), '403 RIGHT_MISSING', 'also when the job is gone');
   }, guarded),
 );
+
+// This is the last test, because it moves the clock.
+test('a wait that begins after its time takes no event that came later', async ([one]) => {
+  const queue = new QueueCalls(one, 'late');
+  const receipt = await begin(queue);
+  await queue.post('/send', { id: 'a', event: 'paid', data: 1 });
+  wall.ms = 2_000;
+  await queue.post('/send', { id: 'a', event: 'paid', data: 2 });
+  for (const name of ['first', 'second'])
+    await queue.post('/step', { receipt, name, events: ['paid'], at: timeAt(1_000) });
+  const steps = (await stepsOf(queue)).steps as Json[];
+  assert.equal(
+    steps.map(({ kind, state, result }) => [kind, state, result]),
+    [
+      ['waitFor', 'done', { event: 'paid', data: 1 }],
+      ['waitFor', 'done', undefined],
+    ],
+  );
+});
 
 Steps.run();

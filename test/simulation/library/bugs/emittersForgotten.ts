@@ -1,8 +1,12 @@
 /** A run does not know which steps have emitted in earlier runs, so it does not reset them. */
-import * as real from '../../../../client/queues/working/output.ts';
+import * as real from '../../../../client/steps/stepWriter.ts';
 
-export class Output extends real.Output {
-  override beginTry(step: string): void {
-    super.beginTry(step, false);
+export * from '../../../../client/steps/stepWriter.ts';
+
+export class StepWriter extends real.StepWriter {
+  constructor(...parts: ConstructorParameters<typeof real.StepWriter>) {
+    super(...parts);
+    const [, output] = parts;
+    this.resetOutput = (name) => output.reset(name);
   }
 }

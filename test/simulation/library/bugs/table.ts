@@ -686,7 +686,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a step that has emitted in an earlier run is not reset',
     file: 'emittersForgotten',
-    replaces: 'client/queues/working/output',
+    replaces: 'client/steps/stepWriter',
     breaks: 'L70',
     measured: 1,
     plan: { faults: ['steps', 'stepOutput'] },

@@ -62,6 +62,8 @@ export interface Job {
   isParked: boolean;
   /** The length of the back-off in which it rests, or 0. */
   restMs: number;
+  /** Whether its last try has failed, and no other has begun. */
+  isRetrying?: boolean;
   isDeleted: boolean;
   /** Whether the operator has asked to discard it. */
   mayBeDiscarded?: true;
@@ -101,7 +103,7 @@ const streamPattern = /^jobs\/(?<queue>flows|parts)\/(?<folder>steps\/)?(?<id>[^
 export class Ledger {
   /** By their path. */
   readonly jobs = new Map<string, Job>();
-  /** The paths of the jobs that the operator has asked to cancel. */
+  /** The paths of the jobs that the operator has asked to cancel, or that a changed schedule may replace. */
   readonly doomed = new Set<string>();
   /** Called after each batch, for each job that it has changed. */
   changed: (job: Job) => void = () => {};
@@ -274,6 +276,7 @@ export class Ledger {
       restMs: 0,
       isDeleted: false,
     };
+    if (schedule) this.#allowReplacing(job);
     this.jobs.set(path, job);
     this.#byRecord.set(record, job);
     if (job.parent) this.#adopted(job, job.parent, value?.own, contents.worker);
@@ -281,6 +284,13 @@ export class Ledger {
     contents.added.push(job);
     journal.counts[job.parent ? 'stepChildren' : 'stepJobs']++;
     journal.tell(`${path} is added as ${record}`);
+  }
+
+  /** The run of a changed schedule replaces one that waits for its next try. Only the headers change here. */
+  #allowReplacing({ line, heritage }: Job): void {
+    for (const earlier of this.openJobs)
+      if (earlier.line === line && earlier.isRetrying && !isDeepStrictEqual(earlier.heritage.headers, heritage.headers))
+        this.doomed.add(earlier.path);
   }
 
   #restarted({ name: record, time }: AppendOperation, { value }: Message): void {
@@ -413,13 +423,14 @@ export class Ledger {
     this.replayed(job);
   }
 
-  #moved({ stream, wakeCount = 0, isBackingOff, backoff }: Position): void {
+  #moved({ stream, wakeCount = 0, isBackingOff, backoff, failures, lease }: Position): void {
     const line = this.#lines.get(stream);
     const own = this.#byRecord.get(this.#names.get(stream) ?? '');
     if (own) this.#placed(own, wakeCount > 0);
     // The jobs of a line share its position, but only the one whose turn it is has a run that awaits anything.
     for (const job of own ? [own] : this.openJobs.filter((each) => each.line === line)) {
       job.restMs = isBackingOff === true ? (backoff?.ms ?? 0) : 0;
+      job.isRetrying = failures > 0 && !lease;
       this.#changed.add(job);
     }
   }

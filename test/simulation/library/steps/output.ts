@@ -21,6 +21,14 @@ interface Entry {
   readonly output?: Value;
 }
 
+/** Only the outcome of a function has `ms`. */
+interface StepMessage {
+  readonly step?: string;
+  readonly result?: Value;
+  readonly error?: unknown;
+  readonly ms?: number;
+}
+
 /** One stream of output. */
 interface Feed {
   readonly entries: Entry[];
@@ -75,8 +83,9 @@ export class Outputs {
     return feed;
   }
 
-  #appended(name: string, id: number, offset: string, message: Entry & { step?: string; result?: Value }): void {
+  #appended(name: string, id: number, offset: string, message: Entry & StepMessage): void {
     const record = name.replace(/\/(output|steps)\//, '/');
+    if (message.step && message.error && message.ms !== undefined) return this.#checkFailure(record, message.step);
     if (!name.includes('/output/')) return this.#checkOutcome(record, message.step, message.result?.serial);
     const journal = this.#journal;
     const feed = this.#feedOf(record);
@@ -95,6 +104,12 @@ export class Outputs {
       journal.report('L70', `${name} has ${JSON.stringify(message)} after ${JSON.stringify(earlier)}`);
     feed.standing.push(entry);
     journal.counts[path.length > 1 ? 'outputRelayed' : 'outputValues']++;
+  }
+
+  #checkFailure(record: string, step: string): void {
+    const values = valuesAt(this.#feedOf(record), [step]);
+    if (values.length > 0)
+      this.#journal.report('L70', `${record} goes on without ${step}, but ${JSON.stringify(values)} stand`);
   }
 
   /** When a result is stored, all values of its try must stand, and no others. */
