@@ -204,7 +204,7 @@ Installed("types workflows and the test kit, and runs the guides' examples with 
   assert.is(said(folder, process.execPath, 'state.mjs'), 'shipped\nEVENT_REFUSED\n');
 });
 
-Installed('has a test kit that works under node:test, Vitest and uvu, and lets them exit', () => {
+heavy(Installed)('has a test kit that works under node:test, Vitest and uvu, and lets them exit', () => {
   // The runners come from this checkout, so that the project has nothing but the package and its dependencies.
   for (const runner of ['vitest', 'uvu'])
     symlinkSync(join(root, 'node_modules', runner), join(folder, 'node_modules', runner));

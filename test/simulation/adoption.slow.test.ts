@@ -5,10 +5,10 @@ import type { NodeId } from '../../protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
 import { calm } from '../support/scenes.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
-import { seeds } from '../support/seeds.ts';
+import { sampled, seeds } from '../support/seeds.ts';
 import type { ClusterOptions, ClusterWatch } from '../support/simulatedCluster.ts';
 
-const Adoption = suite('adoption');
+const Adoption = sampled(suite('adoption'), 2);
 
 /** Writes `count` messages, each in its own batch. */
 function fill(scenario: Scenario, at: NodeId, count: number, bytes = 400): void {

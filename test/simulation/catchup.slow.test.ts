@@ -3,10 +3,10 @@ import * as assert from 'uvu/assert';
 import type { FrameReceived } from '../../actors/runtime/events.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
-import { seeds } from '../support/seeds.ts';
+import { sampled, seeds } from '../support/seeds.ts';
 import type { ClusterOptions, ClusterWatch } from '../support/simulatedCluster.ts';
 
-const Catchup = suite('catch-up');
+const Catchup = sampled(suite('catch-up'), 2);
 
 const tailBytes = 32 * 1024;
 const small: ClusterOptions = { segmentBytes: 64 * 1024, tailBytes };

@@ -1,4 +1,4 @@
-/** Chooses the seeds that CI simulates, so that every commit tries new ones and a second run of that commit tries the same. */
+/** Chooses the seeds of a search, so that every commit tries new ones and a second run of that commit tries the same. */
 import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 

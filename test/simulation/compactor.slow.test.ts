@@ -3,11 +3,12 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { CompactionStatus } from '../../actors/status.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
+import { sampled } from '../support/seeds.ts';
 import type { ClusterOptions } from '../support/simulatedCluster.ts';
 import { append, remove } from '../support/streamWorld.ts';
 import { ifMissing, nodes, World } from './namedStreamsWorld.ts';
 
-const Compactor = suite('the compactor');
+const Compactor = sampled(suite('the compactor'), 2);
 
 const segmentBytes = 128 * 1024;
 const streamSizes = {

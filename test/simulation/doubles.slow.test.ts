@@ -4,9 +4,9 @@ import * as assert from 'uvu/assert';
 import type { NodeId } from '../../protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
 import { assertAgrees, busy, three } from '../support/scenes.ts';
-import { seeds } from '../support/seeds.ts';
+import { sampled, seeds } from '../support/seeds.ts';
 
-const Doubles = suite('duplicate nodes');
+const Doubles = sampled(suite('duplicate nodes'), 2);
 
 const doublesOf = (scenario: Scenario, id: NodeId): readonly unknown[] =>
   scenario.cluster.node(id).facade.status().doubles;

@@ -6,10 +6,10 @@ import type { Change } from '../../protocol/membership/changes.ts';
 import type { Voter } from '../../protocol/membership/configuration.ts';
 import { Scenario } from '../support/scenario.ts';
 import { serves } from '../support/scenes.ts';
-import { heavy, isSoak } from '../support/seeds.ts';
+import { heavy, isSoak, sampled } from '../support/seeds.ts';
 import { order, sendAdminRequest } from './orders.ts';
 
-const Voters = suite('membership change');
+const Voters = sampled(suite('membership change'), 2);
 
 /** Returns the peers that a node's dashboard and metrics show. */
 const peersOf = (scenario: Scenario, at: NodeId): readonly NodeId[] =>

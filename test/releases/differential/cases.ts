@@ -1,14 +1,11 @@
 /** Puts together the cases of one operation: its samples, the examples of its description, and their variations. */
-import { crc32 } from 'node:zlib';
 import { isSoak } from '../../support/seeds.ts';
-import { corrections } from './corrections.ts';
 import type { Operation } from './description.ts';
 import { combinations, FieldVariations } from './fieldVariations.ts';
-import type { TokenFor } from './node.ts';
 import { type Case, pathOf, type Request, type Variation, withHeaders, withParameter, withPath } from './request.ts';
 import { type Sample, samples } from './samples.ts';
 import { fitsOnSocket, isCarried, jointWrites, socketVariations } from './socket.ts';
-import { narrowTokens, type TokenName, tokenNames } from './tokens.ts';
+import { type TokenName, tokenNames } from './tokens.ts';
 import {
   bodyVariations,
   faultsFor,
@@ -28,27 +25,6 @@ function samplesOf({ id, examples }: Operation): readonly [Sample, ...Sample[]] 
 
 const casesFrom = ({ id }: Operation, [name, scene]: Sample, variations: Iterable<Variation>): Case[] =>
   [...variations].map(([change, request]) => ({ operation: id, label: `${name}: ${change}`, scene, request }));
-
-/** True for one case in `share`, or for all in the soak. It depends only on the case itself, so it is the same in every run. */
-const isAmong = (share: number, { operation, label }: Case): boolean =>
-  isSoak || crc32(`${operation} ${label}`) % share === 0;
-
-const some = (share: number, cases: readonly Case[]): readonly Case[] => cases.filter((one) => isAmong(share, one));
-
-/** Whether an entry of corrections.ts picks this case by its label. An entry that matches every label picks none. */
-const isPicked = (one: Case): boolean =>
-  corrections.some(
-    ({ operations, label }) =>
-      (operations?.includes(one.operation) ?? true) && label.test(one.label) && !label.test(''),
-  );
-
-/** Like `some`, but with only a third of the cases that no correction picks. */
-const few = (share: number, cases: readonly Case[]): readonly Case[] =>
-  cases.filter((one) => isAmong(isPicked(one) ? share : 3 * share, one));
-
-/** Only the soak builds a scene again for each of these cases. */
-const sharingScene = (cases: readonly Case[]): readonly Case[] =>
-  cases.map((one) => ({ ...one, sharesScene: !isSoak }));
 
 const onSocket = (cases: readonly Case[]): readonly Case[] =>
   cases
@@ -71,8 +47,8 @@ function fieldCases(operation: Operation): readonly Case[] {
     const json = jsonOf(request);
     const combined = all.slice(i + 1).flatMap(([, , other]) => [...combinations(json, jsonOf(other))]);
     const changes = new Map([...fields.of(json), ...combined].map((change) => [change.words, change]));
-    return [...changes.values()].flatMap(({ words, json: body, isRare }) =>
-      some(isRare ? 24 : 1, casesFrom(operation, sample, [[words, { ...request, body }]])),
+    return [...changes.values()].flatMap(({ words, json: body }) =>
+      casesFrom(operation, sample, [[words, { ...request, body }]]),
     );
   });
 }
@@ -119,6 +95,7 @@ export function casesWithoutTokens(operation: Operation): readonly Case[] {
   const isCommon = (name: string): boolean =>
     commonParameters.includes(name) && !(name === 'timeout' && canWait(operation));
   const examples = from(examplesOf(operation));
+  if (!isSoak) return [...valid, ...examples].filter(sparesNode);
   const own = [
     ...from(methodVariations(request)),
     ...from(repetitions(operation, request)),
@@ -126,19 +103,19 @@ export function casesWithoutTokens(operation: Operation): readonly Case[] {
     ...parameterCases(operation, (name) => !isCommon(name)),
     ...fieldCases(operation),
   ];
-  const common = sharingScene([
+  const common = [
     ...from(pathVariations(operation, request)),
     ...from(headerVariations(request)),
     ...from(bodyVariations(request)),
     ...from(doubleFaults(operation, request)),
     ...parameterCases(operation, isCommon),
-  ]);
-  const socketCases = isCarried(operation) ? few(30, onSocket([...examples, ...own, ...common])) : [];
+  ];
+  const socketCases = isCarried(operation) ? onSocket([...examples, ...own, ...common]) : [];
   return [
     ...valid,
     ...examples,
-    ...few(4, own),
-    ...few(12, common),
+    ...own,
+    ...common,
     ...onSocket(valid),
     ...socketCases,
     ...from(socketVariations(operation, request)),
@@ -168,20 +145,13 @@ function* evasions(operation: Operation, request: Request): Generator<Variation>
   yield ['from a browser', withHeaders(request, { Accept: 'text/html' })];
 }
 
-/** The two settings differ only in what reads need, so CI tries few writes where only those need a token. */
-export function casesWithTokens(operation: Operation, tokenFor: TokenFor): readonly Case[] {
+export function casesWithTokens(operation: Operation): readonly Case[] {
   const [first] = samplesOf(operation);
-  const unchanged = unchangedSamples(operation);
-  const valid = [
-    ...withTokens(tokenNames, unchanged.slice(0, 1)),
-    ...some(3, withTokens(isSoak ? tokenNames : narrowTokens, unchanged.slice(1))),
-  ];
-  const evading = sharingScene(casesFrom(operation, first, evasions(operation, first[2])));
+  const valid = withTokens(tokenNames, unchangedSamples(operation));
+  const evading = casesFrom(operation, first, evasions(operation, first[2]));
   const odd = withTokens(['none', 'stranger', 'worker'], evading);
-  const socketCases = isCarried(operation) ? few(23, onSocket([...valid, ...odd])) : [];
+  const socketCases = isCarried(operation) ? onSocket([...valid, ...odd]) : [];
   const joint = isCarried(operation) ? [...jointWrites(operation, first[2])].slice(0, 1) : [];
   const jointCases = withTokens(['none', 'stranger', 'worker'], casesFrom(operation, first, joint));
-  return some(tokenFor === 'writes' ? 10 : 1, [...valid, ...few(9, odd), ...socketCases, ...jointCases]).filter(
-    sparesNode,
-  );
+  return [...valid, ...odd, ...socketCases, ...jointCases].filter(sparesNode);
 }

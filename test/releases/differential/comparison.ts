@@ -136,9 +136,8 @@ export class Comparison {
   }
 
   async run(cases: readonly Case[]): Promise<void> {
-    const ordered = [...cases.filter((one) => !one.sharesScene), ...cases.filter((one) => one.sharesScene)];
     for (const ofScene of new Set(cases.map(({ scene }) => scene))) {
-      for (const one of ordered.filter(({ scene }) => scene === ofScene)) await this.#compare(one);
+      for (const one of cases.filter(({ scene }) => scene === ofScene)) await this.#compare(one);
       const last = this.#unchecked;
       if (last) await this.#compareListings({ ...last, label: `all cases up to ${last.label}` });
     }
@@ -170,7 +169,7 @@ export class Comparison {
     if (detailsIn(before) !== detailsIn(after))
       this.rewordings.push({ ...one, was: detailsIn(before), is: detailsIn(after) });
     this.#unchecked = one;
-    if (mayHaveWritten(request, before) && !one.sharesScene) await this.#compareListings(one);
+    if (mayHaveWritten(request, before)) await this.#compareListings(one);
   }
 
   async #compareListings(one: Case): Promise<void> {

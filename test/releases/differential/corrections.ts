@@ -2,7 +2,7 @@
  * The wrong results of the last release that have been corrected. These are the only differences that the differential test accepts, and an
  * entry that no case needs fails it.
  *
- * If you correct a wrong result, add it here with the reason, and with `onlyInSoak` if CI sends none of its requests.
+ * If you correct a wrong result, add it here with the reason.
  */
 
 export interface Correction {
@@ -19,8 +19,6 @@ export interface Correction {
   readonly is: RegExp;
   /** Matches the released response in the same way. Default: any. */
   readonly was?: RegExp;
-  /** CI sends none of the cases that need this entry. */
-  readonly onlyInSoak?: boolean;
 }
 
 export const corrections: readonly Correction[] = [
@@ -30,14 +28,12 @@ export const corrections: readonly Correction[] = [
     label: /key/i,
     is: /^/,
     was: /^400 HEADER_INVALID/,
-    onlyInSoak: true,
   },
   {
     reason: 'The repeats of an event filled the steps of its job.',
     operations: ['sendEvent'],
     label: /repeated$/,
     is: /^listings/,
-    onlyInSoak: true,
   },
   {
     reason: 'On the socket, a read that is a POST and has a malformed name asked for a token that it does not need.',
@@ -45,7 +41,6 @@ export const corrections: readonly Correction[] = [
     label: /name.*token none, on the socket/,
     is: /^400 PARAMETER_INVALID/,
     was: /^401 TOKEN_REQUIRED/,
-    onlyInSoak: true,
   },
   {
     reason: '`add-many` left out every job that was not plain, gave no reason for any, and did not declare its queue.',
@@ -104,7 +99,6 @@ export const corrections: readonly Correction[] = [
     label: /: body "/,
     is: /^400 MALFORMED_JSON\n.*in UTF-8\."\}\n$/s,
     was: /^400 MALFORMED_JSON\n.*"position":\d+\}\n$/s,
-    onlyInSoak: true,
   },
   {
     reason: 'Signing out must tell one session from another, so the cookie has its expiry in milliseconds.',

@@ -3,16 +3,16 @@
  * without tokens. Statuses, headers, bodies and the states afterwards must be equal, except for an error's `detail` and the entries of
  * corrections.ts.
  *
- *   npm test -- --ci differential                              all operations
- *   OPERATIONS=addJob,getJob npm test -- --ci differential     only those with these ids in /openapi.json
+ *   npm test -- differential                                   all operations
+ *   OPERATIONS=addJob,getJob npm test -- differential          only those with these ids in /openapi.json
  *   DETAILS=1 node test/releases/differential/differential.slow.test.ts     also prints each reworded `detail`
  *
- * CI sends every operation's samples and examples, and a share of their variations. The soak sends all, and so does a run without `--ci`.
+ * CI sends every operation's samples and examples. The soak adds their variations and the tokens, and so does a run without `--ci`.
  */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { lastRelease } from '../../../tools/harness/releases.ts';
-import { heavy, isSoak } from '../../support/seeds.ts';
+import { heavy } from '../../support/seeds.ts';
 import { casesWithoutTokens, casesWithTokens } from './cases.ts';
 import { Comparison, type Difference } from './comparison.ts';
 import { type Correction, corrections } from './corrections.ts';
@@ -28,8 +28,7 @@ const print = (text: string): void => void process.stdout.write(`${text}\n`);
 
 const neededCorrections = new Set<Correction>();
 
-const hasBeenTried = ({ operations, onlyInSoak }: Correction): boolean =>
-  (isSoak || !onlyInSoak) && (operations?.every(isChosen) ?? !chosenIds);
+const hasBeenTried = ({ operations }: Correction): boolean => operations?.every(isChosen) ?? !chosenIds;
 
 function isCorrected({ operation, label, was, is }: Difference): boolean {
   const correction = corrections.find(
@@ -70,7 +69,7 @@ async function chosenOperations(comparison: Comparison): Promise<readonly Operat
   return operations.filter(({ id }) => isChosen(id)).sort((a, b) => rankOf(a) - rankOf(b));
 }
 
-type CasesOf = (operation: Operation, tokenFor: TokenFor) => readonly Case[];
+type CasesOf = (operation: Operation) => readonly Case[];
 
 async function compare(tokenFor: TokenFor, casesOf: CasesOf): Promise<void> {
   const comparison = await Comparison.start(tokenFor);
@@ -79,7 +78,7 @@ async function compare(tokenFor: TokenFor, casesOf: CasesOf): Promise<void> {
     for (const operation of await chosenOperations(comparison)) {
       // This call forgets the routes that have been counted so far.
       if (operation.id === 'resetMetrics') await assertKeepsNames(comparison, metrics, namesInMetrics);
-      await comparison.run(casesOf(operation, tokenFor));
+      await comparison.run(casesOf(operation));
     }
     assert.is(unexpected().length, 0, 'Some answers differ; see above.');
     await assertKeepsNames(comparison, metrics, namesInMetrics);
@@ -96,9 +95,9 @@ const Differential = suite(`today's node, compared with ${lastRelease},`);
 
 Differential('answers the same without tokens', () => compare('nothing', casesWithoutTokens));
 heavy(Differential)('answers the same if writes need a token', () => compare('writes', casesWithTokens));
-Differential('answers the same if all calls need a token', () => compare('all', casesWithTokens));
+heavy(Differential)('answers the same if all calls need a token', () => compare('all', casesWithTokens));
 
-Differential('needs every entry of corrections.ts', () => {
+heavy(Differential)('needs every entry of corrections.ts', () => {
   const unneeded = corrections.filter((each) => hasBeenTried(each) && !neededCorrections.has(each));
   assert.equal(
     unneeded.map(({ reason }) => reason),

@@ -8,17 +8,12 @@ interface Change {
   readonly words: string;
   /** The whole body after the change. */
   readonly json: string;
-  /** The change tries a matter of encoding rather than a rule of its field. */
-  readonly isRare?: boolean;
 }
 
 const anyValues = ['null', 'true', 'false', '0', '7', '""', '"x"', '[]', '{}'];
 const oddTexts = ['"é ✓"', '"\\ud800"', '"a\\u0000\\n"', '"a/../*"', '" x "'];
 /** Texts without a stated limit are tried around the lengths at which the node shortens or refuses others. */
 const textLengths = [255, 256, 5_000, 70_000];
-
-const isRare = (json: string): boolean =>
-  oddTexts.includes(json) || /^(?:7|"x"|-0|\d+\.0|2e3|"é+"|"x{5000}")$/.test(json);
 
 const isObject = (value: unknown): value is Record<string, unknown> =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
@@ -87,8 +82,7 @@ export class FieldVariations {
     const name = ['body', ...path].join('.');
     const replaced = (json: string): string => rewritten(body, path, () => json);
     if (this.#isNew(name))
-      for (const json of valuesFor(schema, value))
-        yield { words: `${name} = ${brief(json)}`, json: replaced(json), isRare: isRare(json) };
+      for (const json of valuesFor(schema, value)) yield { words: `${name} = ${brief(json)}`, json: replaced(json) };
     const choices = choicesOf(schema);
     const items = choices.find((choice) => choice.items)?.items;
     if (items && Array.isArray(value) && value.length > 0) yield* this.#within(body, [...path, 0], value[0], items);
@@ -104,16 +98,8 @@ export class FieldVariations {
         const escaped = `"\\u00${key.charCodeAt(0).toString(16)}${members[i]?.slice(2)}`;
         yield { words: `${name}.${key} absent`, json: objectOf(members.toSpliced(i, 1)) };
         yield { words: `${name}.${key} twice`, json: objectOf([...members, members[i] as string]) };
-        yield {
-          words: `${name}.${key} twice, first as null`,
-          json: objectOf([`"${key}":null`, ...members]),
-          isRare: true,
-        };
-        yield {
-          words: `${name}.${key} with an escape in its name`,
-          json: objectOf(members.with(i, escaped)),
-          isRare: true,
-        };
+        yield { words: `${name}.${key} twice, first as null`, json: objectOf([`"${key}":null`, ...members]) };
+        yield { words: `${name}.${key} with an escape in its name`, json: objectOf(members.with(i, escaped)) };
       }
       const fields = choices.flatMap((choice) => choice.properties?.[key] ?? choice.additionalProperties ?? []);
       yield* this.#within(body, [...path, key], member, fields[0] ?? {});

@@ -33,8 +33,6 @@ export interface Case {
   readonly label: string;
   readonly scene: SceneName;
   readonly request: Request;
-  /** The case may meet what others have written in its scene. That saves building the scene again, which costs ten requests. */
-  readonly sharesScene?: boolean;
 }
 
 export const jsonHeaders: Headers = { 'Content-Type': 'application/json' };

@@ -22,17 +22,6 @@ export type TokenName = keyof typeof rightsByToken | 'none' | 'wrong' | 'owner' 
 
 export const tokenNames = ['none', 'wrong', 'owner', 'cookie', ...Object.keys(rightsByToken)] as readonly TokenName[];
 
-/** These have rights to some streams of the scenes, so it depends on a request's details what they may do. */
-export const narrowTokens: readonly TokenName[] = [
-  'prefix-reader',
-  'prefix-writer',
-  'prefix-owner',
-  'one-stream',
-  'consumer',
-  'letter-reader',
-  'worker',
-];
-
 export const secretOf = (name: TokenName): string => `secret-of-${name}`;
 
 export const tokenFileText: string = Object.entries(rightsByToken)

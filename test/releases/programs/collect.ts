@@ -23,7 +23,7 @@ function pathsIn(checkout: string): string[] {
   return [...readmes, ...folders.flatMap(below)].filter(isKept).sort();
 }
 
-export function collectFiles(checkout: string): Files {
+function collectFiles(checkout: string): Files {
   const entries = pathsIn(checkout).map((path) => {
     const text = readFileSync(join(checkout, path), 'utf8');
     return [path, path.endsWith('.md') ? codeBlocksOf(text) : text];

@@ -2,40 +2,31 @@
  * The programs in the manual of the last release, and its examples, compile and run against the current package and nodes. If one fails,
  * fix the library. `npm run keep -- TAG` saves a release's sources in test/releases/, so the check needs no git history.
  *
- * CI compiles everything, but runs only what has changed since the release, because other tests run the current manual and examples.
- * The soak runs everything.
+ * CI compiles them, and the soak runs them too.
  */
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { root } from '../../../scripts/test/testRun.ts';
 import { everyFolder } from '../../../tools/harness/realNode.ts';
 import { lastRelease } from '../../../tools/harness/releases.ts';
 import { withExample } from '../../examples/runner.ts';
 import { run } from '../../support/clusterScript.ts';
-import { type Example, examples, examplesIn, faultsOf, withLocalPorts } from '../../support/manual.ts';
-import { isSoak, sampled } from '../../support/seeds.ts';
+import { examplesIn, faultsOf, withLocalPorts } from '../../support/manual.ts';
+import { heavy } from '../../support/seeds.ts';
 import { withTestCluster } from '../../support/testCluster.ts';
-import { collectFiles, keptFilesOf } from './collect.ts';
+import { keptFilesOf } from './collect.ts';
 import { compile, copyRunner, writeProject } from './project.ts';
 
 const released = keptFilesOf(lastRelease);
-const current = collectFiles(root);
 const paths = Object.keys(released);
 const manualPrograms = paths.filter((path) => path.endsWith('.md')).flatMap((page) => examplesIn(page, released[page]));
-
-const isInCurrentManual = ({ code, output }: Example): boolean =>
-  examples.some((example) => example.code === code && `${example.output}` === `${output}`);
-
-const hasExampleChanged = (name: string): boolean =>
-  paths.some((path) => path.startsWith(`examples/${name}/`) && released[path] !== current[path]);
 
 const project = mkdtempSync(join(tmpdir(), 'dlog-released-'));
 everyFolder.add(project);
 
-const Programs = sampled(suite(`the programs of ${lastRelease}`), 2);
+const Programs = suite(`the programs of ${lastRelease}`);
 
 Programs('compile', async () => {
   const manualFiles = Object.fromEntries(manualPrograms.map(({ name, code }) => [`manual/${name}.ts`, code]));
@@ -43,8 +34,8 @@ Programs('compile', async () => {
   assert.is((await compile(project)).join('\n'), '');
 });
 
-for (const program of manualPrograms.filter((each) => isSoak || !isInCurrentManual(each)))
-  Programs(`${program.name} prints what the manual shows`, () =>
+for (const program of manualPrograms)
+  heavy(Programs)(`${program.name} prints what the manual shows`, () =>
     withTestCluster({}, async (cluster) => {
       const folder = mkdtempSync(join(project, 'run-'));
       const compiled = readFileSync(join(project, 'dist', 'manual', `${program.name}.js`), 'utf8');
@@ -56,8 +47,8 @@ for (const program of manualPrograms.filter((each) => isSoak || !isInCurrentManu
 // An example's main.ts checks its own results, and reports them by its exit code.
 for (const path of paths) {
   const [, name, file] = /^examples\/(\w+)\/(main|\w+\.test)\.ts$/.exec(path) ?? [];
-  if (name === undefined || !(isSoak || hasExampleChanged(name))) continue;
-  Programs(`${path} succeeds`, async () => {
+  if (name === undefined) continue;
+  heavy(Programs)(`${path} succeeds`, async () => {
     const succeeds = async ({ ends, text }: ReturnType<typeof run>): Promise<void> =>
       assert.is(await ends(180_000), 0, text());
     if (file === 'main') await withExample(name, succeeds, copyRunner(project, name));

@@ -1,13 +1,13 @@
 /** An archive of a log that compaction keeps small, so that its start never moves (R68, R69). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { heavy, seeds } from '../../support/seeds.ts';
+import { heavy, sampled, seeds } from '../../support/seeds.ts';
 import { remove } from '../../support/streamWorld.ts';
 import { checkBucketSize } from './bucketSize.ts';
 import { GarbageStory, retentionSeconds } from './garbageStory.ts';
 import { type BucketFaultName, bucketFaults } from './plan.ts';
 
-const Garbage = suite('an archive of a compacted log');
+const Garbage = sampled(suite('an archive of a compacted log'), 2);
 
 Garbage('a restore leaves out the garbage, although the archive keeps everything', () => {
   const story = new GarbageStory().begin().churn(60);

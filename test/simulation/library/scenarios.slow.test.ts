@@ -15,7 +15,7 @@ import { noLimits } from './queues/queues.ts';
 import { runLibrary } from './run.ts';
 import { play, type Scenario } from './scenario.ts';
 
-const Scenarios = sampled(suite('the library in virtual time'), 3);
+const Scenarios = sampled(suite('the library in virtual time'), 5);
 
 const numbers = (count: number): number[] => Array.from({ length: count }, (_, i) => i);
 const never = new Promise<never>(() => {});

@@ -16,7 +16,6 @@ import { run } from '../command/running.ts';
 import { isDone } from '../history/facts.ts';
 import { succeeds, urlsOf } from '../support/operator.ts';
 import { printNote, type RealCluster, type RealNode, withCluster } from '../support/realCluster.ts';
-import { isSoak } from '../support/seeds.ts';
 import { createGroup } from '../support/shopLoad.ts';
 import { agreedFormat, allIsWell, type Clients, remembersStarts, showsAll, startClients } from '../support/upgrade.ts';
 import { Application } from '../support/upgradeApplication.ts';
@@ -25,14 +24,14 @@ import { drain, ok } from '../support/wholeReads.ts';
 
 const Upgrade = suite('a rolling upgrade');
 
-/** How often each library must do each kind of work in a mixture of releases. Only the soak dwells in each. */
-const workPerMixture = isSoak ? 5 : 1;
+/** How often each library must do each kind of work in a mixture of releases. */
+const workPerMixture = 5;
 
 /** Each stage restarts these nodes in turn, with a release or with this build. Node 3 leads whenever it is up. */
 const stages = [
   { ids: [1, 2, 3], release: undefined },
-  { ids: isSoak ? [1, 2, 3] : [1, 3], release: lastRelease },
-  { ids: isSoak ? [1, 2, 3] : [3, 1], release: undefined },
+  { ids: [1, 2, 3], release: lastRelease },
+  { ids: [1, 2, 3], release: undefined },
 ];
 
 const urlOf = ({ port }: RealNode): string => `http://127.0.0.1:${port}`;
@@ -84,7 +83,7 @@ async function addApplication(clients: Clients, application: Application): Promi
   await application.start();
   const begunAt = performance.now();
   const served: Clients['served'] = async (count, running) => {
-    await Promise.all([clients.served(count, running), application.served(isSoak ? 100 : 1, /orders/)]);
+    await Promise.all([clients.served(count, running), application.served(100, /orders/)]);
   };
   const stop: Clients['stop'] = async () => {
     const seconds = (performance.now() - begunAt) / 1000;
