@@ -5,7 +5,7 @@
  * Whatever must happen exactly once attaches a receipt, which the customers check (customers.ts).
  */
 import type { Append, connect } from '../../../client/node.ts';
-import { type StepJob, stepQueue } from '../../../client/steps/index.ts';
+import { type RunningStep, type StepJob, stepQueue } from '../../../client/steps/index.ts';
 
 export type Log = ReturnType<typeof connect>;
 
@@ -31,6 +31,9 @@ interface OrderEvents {
 
 export const receiptStream = 'receipts';
 export const schedules = { often: { everyMs: 1_000 }, cron: { cron: '*/5 * * * * *' } } as const;
+
+/** What each try of an order's charge emits. */
+export const chargeNotes = ['asking the bank', 'waiting for its answer'];
 
 export const mailQueue = (log: Log) => log.queue<Mail, string>('mails');
 export const orderQueue = (log: Log) => stepQueue<Order, string, OrderEvents>(log, 'orders');
@@ -58,7 +61,8 @@ async function handleOrder(log: Log, version: Version, job: StepJob<Order, Order
   });
   if (version === 3) await step('check-address', () => value.address.length > 0);
   const payment = await waitFor('payment', 'paid', { afterMs: 86_400_000 });
-  const charge = (): number | undefined => {
+  const charge = ({ emit }: RunningStep): number | undefined => {
+    for (const note of chargeNotes) emit(note);
     if (isDoomed(number)) throw new Error('the card is declined');
     if (failsOnce(number) && failures === 0) throw new Error('the bank is busy');
     return payment?.data.cents;

@@ -5,10 +5,11 @@
  * awaited at the end is lost.
  */
 
-import { LogError } from '../../../client/node.ts';
+import { type Job, LogError } from '../../../client/node.ts';
 import { runClient } from '../../../command/shared/closedLoop.ts';
 import { pause } from '../../support/waiting.ts';
 import {
+  chargeNotes,
   createMail,
   isDoomed,
   type Log,
@@ -21,6 +22,9 @@ import {
 
 /** Enough to keep the workers busy while many jobs sleep, back off, or wait for the lease of a killed worker. */
 const customerCount = 500;
+
+/** A dead order may be discarded before its steps are read. */
+const isWatched = (order: number): boolean => order % 11 === 0 && !isDoomed(order);
 
 export class Customers {
   /** The jobs that have ended. `mails` includes the children of orders, and `orders` includes the `dead` ones. */
@@ -122,6 +126,18 @@ export class Customers {
     this.finished.mails++;
   }
 
+  /** Follows an order to its end, and reads its steps. */
+  async #watch(job: Job<string>): Promise<void> {
+    let notes: unknown[] = [];
+    for await (const event of job.follow()) {
+      if (event.type === 'reset') notes = [];
+      if (event.type === 'output') notes.push(event.value);
+    }
+    this.#compare(`the output of ${job.id}`, notes.join(), chargeNotes.join());
+    const steps = await this.#orders.steps(job.id);
+    this.#compare(`the last step of ${job.id}`, `${steps.at(-1)?.name} ${steps.at(-1)?.state}`, 'ship done');
+  }
+
   async #placeOrder(number: number): Promise<void> {
     const id = `order-${number}`;
     const dies = isDoomed(number);
@@ -133,6 +149,7 @@ export class Customers {
     await reserved;
     const cents = 3 * number;
     await this.#orders.send(id, 'paid', { cents });
+    if (isWatched(number)) await this.#watch(job);
     const outcome = await job.result().catch((error) => {
       if (error instanceof LogError && error.code === 'JOB_DEAD') return 'dead';
       throw error;

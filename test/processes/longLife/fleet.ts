@@ -11,6 +11,9 @@ const workerScript = join(import.meta.dirname, 'worker.ts');
 /** Whatever takes longer than this is stuck, even on a busy machine. */
 export const patienceMs = 240_000;
 
+/** The folder that holds the archive. It is on none of the nodes' disks. */
+export const bucketOf = ({ folder }: RealCluster): string => join(folder, 'bucket');
+
 export interface Member {
   readonly role: 'node' | 'worker';
   readonly id: number;

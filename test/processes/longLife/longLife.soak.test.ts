@@ -1,13 +1,15 @@
 /**
- * One application runs at full load for an hour, on disks of 1 GB and with default settings. LONG_LIFE_MINUTES sets another time.
+ * One application runs at full load for an hour, on disks of 1 GB, with an archive and default settings. LONG_LIFE_MINUTES sets another time.
  *
  *   first minutes    the nodes move from the last release to this build, and then the workers
- *   from then on     most jobs have steps, and each minute a node or a worker is killed or restarted
+ *   from then on     most jobs have steps and output, and each minute a node or a worker is killed or restarted
  *   after a quarter  a deploy changes the steps; node 2 and worker 2 then stay alive, so that a leak can show
  *
  * The samples are saved in results/longLife.json as the run goes. The test runner shows the output only after a failure, so to watch a
- * run, start the compiled file with `node`.
+ * run, start this file with `node`.
  */
+import { mkdirSync } from 'node:fs';
+import { pathToFileURL } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect } from '../../../client/node.ts';
@@ -16,12 +18,21 @@ import { lastRelease } from '../../../tools/harness/releases.ts';
 import { allowed } from '../../support/needs.ts';
 import { hearsAll, succeeds, urlsOf } from '../../support/operator.ts';
 import { pause, productionDefaults, type RealCluster, untilTrue } from '../../support/realCluster.ts';
+import { ok } from '../../support/wholeReads.ts';
 import { type Disks, reasonAgainstDisks, withDisks } from '../../torture/root/disks.ts';
 import { startBy } from '../../torture/root/room.ts';
 import { schedules, type Version } from './application.ts';
 import { Customers } from './customers.ts';
-import { Fleet, nodes, patienceMs, workers } from './fleet.ts';
-import { findTrends, formatRate, formatSample, type Sample, splitIntoThirds, takeSample } from './samples.ts';
+import { bucketOf, Fleet, nodes, patienceMs, workers } from './fleet.ts';
+import {
+  findTrends,
+  formatRate,
+  formatSample,
+  isSlowingDown,
+  type Sample,
+  splitIntoThirds,
+  takeSample,
+} from './samples.ts';
 
 const LongLife = suite('a long life');
 const OnDisks = allowed(reasonAgainstDisks()) ? LongLife : LongLife.skip;
@@ -38,6 +49,8 @@ const stageMs = faultGapMs / 4;
 const survivor = 2;
 /** The finished jobs that a queue keeps by default. Disk and memory are meant to grow until it has that many. */
 const keptJobs = 100_000;
+/** The archive can level off only if its retention is much shorter than the run. */
+const archiveSeconds = 120;
 const maxViolations = 20;
 
 /** A violation does not end the run, because the rest of the hour still shows whether the cluster recovers. */
@@ -110,6 +123,9 @@ class Life {
       this.#print(`node ${node.id} is upgraded`);
     }
     await Promise.all(cluster.nodes.map((node) => hearsAll(node)));
+    await succeeds(cluster.nodes, ['upgrade', '--yes']);
+    const body = JSON.stringify({ archive: { seconds: archiveSeconds } });
+    await ok(cluster.node(3).call('/cluster', { method: 'PATCH', body }));
     await pause(stageMs);
     await this.#deploy(2);
     this.#customers.placesOrders = true;
@@ -169,11 +185,13 @@ class Life {
 
 const options = { release: lastRelease, diskMib, env: { ...productionDefaults, CHAOS: '0' } };
 
-OnDisks('ends each job exactly once, and levels off in disk, memory and files', () =>
+OnDisks('ends each job exactly once, and levels off in disk, bucket, memory, files and rate', () =>
   withDisks(options, async (cluster, disks) => {
     assert.ok(minutes >= 3, 'LONG_LIFE_MINUTES must be a number of at least 3');
     // Linux divides the CPU time among sessions (sched(7)). With one each, as under `npm start`, busy clients cannot starve the nodes.
     for (const node of cluster.nodes) startBy(node, ['setsid']);
+    mkdirSync(bucketOf(cluster));
+    for (const { env } of cluster.nodes) env.ARCHIVE_URL = pathToFileURL(bucketOf(cluster)).href;
     cluster.start();
     await cluster.ready();
     const life = new Life(cluster, disks);
@@ -195,6 +213,7 @@ OnDisks('ends each job exactly once, and levels off in disk, memory and files', 
       trends.filter(({ isGrowing }) => isGrowing),
       [],
     );
+    assert.not(isSlowingDown(life.samples), 'the rate falls');
   }),
 );
 

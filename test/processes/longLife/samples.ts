@@ -1,14 +1,14 @@
 /** Measures what the processes of the long life use, and compares the last third of a run with the middle one. */
 import { readdirSync, statfsSync } from 'node:fs';
 import type { HealthProblem } from '../../../api/health.ts';
-import { familyCpuMs, residentMiB } from '../../../tools/bench/engine/usage.ts';
+import { allocatedIn, familyCpuMs, residentMiB } from '../../../tools/bench/engine/usage.ts';
 import type { Disks } from '../../torture/root/disks.ts';
 import type { Customers } from './customers.ts';
-import { type Fleet, type Member, nodes, workers } from './fleet.ts';
+import { bucketOf, type Fleet, type Member, nodes, workers } from './fleet.ts';
 
-/** Each gauge has a value for each node or worker, in the order of their ids. It is 0 for a process that is down. */
+/** Each gauge has a value for each node or worker, in the order of their ids. It is 0 for a process that is down. The bucket has one value. */
 type Gauges = Readonly<
-  Record<'diskMiB' | 'liveMiB' | 'files' | 'descriptors' | 'nodeMiB' | 'workerMiB', readonly number[]>
+  Record<'diskMiB' | 'bucketMiB' | 'liveMiB' | 'files' | 'descriptors' | 'nodeMiB' | 'workerMiB', readonly number[]>
 >;
 
 export interface Sample {
@@ -43,6 +43,7 @@ export async function takeSample(fleet: Fleet, disks: Disks, customers: Customer
     finished: { ...customers.finished },
     gauges: {
       diskMiB: spaces.map(({ blocks, bfree, bsize }) => Math.round(((blocks - bfree) * bsize) / 2 ** 20)),
+      bucketMiB: [Math.round((await allocatedIn(bucketOf(fleet.cluster))) / 2 ** 20)],
       liveMiB: healths.map(({ compaction }) => Math.round((compaction?.live_bytes ?? 0) / 2 ** 20)),
       files: spaces.map(({ files, ffree }) => files - ffree),
       descriptors: measure(nodes, (pid) => readdirSync(`/proc/${pid}/fd`).length),
@@ -55,12 +56,11 @@ export async function takeSample(fleet: Fleet, disks: Disks, customers: Customer
 
 const countJobs = ({ finished }: Sample): number => finished.mails + finished.orders + finished.reports;
 
-export function formatRate(from: Sample, to: Sample): string {
-  const jobs = countJobs(to) - countJobs(from);
-  const perSecond = Math.round(jobs / (to.seconds - from.seconds));
-  const perCpuSecond = Math.round(jobs / (to.cpuSeconds - from.cpuSeconds));
-  return `${perSecond} jobs a second, ${perCpuSecond} a second of CPU time`;
-}
+const rateOf = (from: Sample, to: Sample, clock: 'seconds' | 'cpuSeconds'): number =>
+  Math.round((countJobs(to) - countJobs(from)) / (to[clock] - from[clock]));
+
+export const formatRate = (from: Sample, to: Sample): string =>
+  `${rateOf(from, to, 'seconds')} jobs a second, ${rateOf(from, to, 'cpuSeconds')} a second of CPU time`;
 
 export function formatSample({ finished, gauges, problems }: Sample): string {
   const counts = Object.entries(finished).map(([name, count]) => `${count} ${name}`);
@@ -76,6 +76,15 @@ export function splitIntoThirds(samples: readonly Sample[]): Sample[][] {
 const maxGrowth = 1.2;
 /** Small counts vary by more than that, for example while a file is rewritten or clients move to another node. */
 const slack = 5;
+
+/** Whether a job takes more CPU time in the last third than in the middle one, as it would if some work grew with the history. */
+export function isSlowingDown(samples: readonly Sample[]): boolean {
+  const rates = splitIntoThirds(samples).map((third) =>
+    rateOf(third[0] as Sample, third.at(-1) as Sample, 'cpuSeconds'),
+  );
+  const [, middle = 0, last = 0] = rates;
+  return middle > maxGrowth * last;
+}
 
 export interface Trend {
   readonly name: string;
@@ -95,6 +104,7 @@ export function findTrends(samples: readonly Sample[], survivor: number): Trend[
   };
   return [
     ...(['diskMiB', 'files'] as const).flatMap((gauge) => nodes.map(({ id }) => findTrend(gauge, id))),
+    findTrend('bucketMiB', 1),
     ...(['descriptors', 'nodeMiB', 'workerMiB'] as const).map((gauge) => findTrend(gauge, survivor)),
   ];
 }
