@@ -21,12 +21,10 @@ interface Entry {
   readonly output?: Value;
 }
 
-/** Only the outcome of a function has `ms`. */
 interface StepMessage {
   readonly step?: string;
   readonly result?: Value;
-  readonly error?: unknown;
-  readonly ms?: number;
+  readonly error?: { readonly message: string };
 }
 
 /** One stream of output. */
@@ -85,7 +83,7 @@ export class Outputs {
 
   #appended(name: string, id: number, offset: string, message: Entry & StepMessage): void {
     const record = name.replace(/\/(output|steps)\//, '/');
-    if (message.step && message.error && message.ms !== undefined) return this.#checkFailure(record, message.step);
+    if (message.step && message.error) return this.#checkFailure(record, message.step, message.error.message);
     if (!name.includes('/output/')) return this.#checkOutcome(record, message.step, message.result?.serial);
     const journal = this.#journal;
     const feed = this.#feedOf(record);
@@ -106,7 +104,9 @@ export class Outputs {
     journal.counts[path.length > 1 ? 'outputRelayed' : 'outputValues']++;
   }
 
-  #checkFailure(record: string, step: string): void {
+  /** When a failure is stored, no value of its step may stand. As for a result, this leaves out the tries of an old library. */
+  #checkFailure(record: string, step: string, error: string): void {
+    if (!this.#counts.has(Number(/^failure (\d+)$/.exec(error)?.[1]))) return;
     const values = valuesAt(this.#feedOf(record), [step]);
     if (values.length > 0)
       this.#journal.report('L70', `${record} goes on without ${step}, but ${JSON.stringify(values)} stand`);
