@@ -59,16 +59,18 @@ Scale('100,000 parked jobs take no lease, no run and no write, and at most 1,000
       },
       { concurrency: 100 },
     );
-    const park = async (prefix: string, jobs: number): Promise<void> => {
-      await queue.addAll(times(jobs), (n) => ({ id: `${prefix}${n}` }));
-      await untilTrue(`${jobs} jobs to park`, async () => (await queue.counts()).parked === jobs, 900_000);
+    let added = 0;
+    const park = async (prefix: string): Promise<void> => {
+      await queue.addAll(times(count), (n) => ({ id: `${prefix}${n}` }));
+      added += count;
+      await untilTrue(`${added} jobs to park`, async () => (await queue.counts()).parked === added, 900_000);
     };
     const workSoFar = async () => ({ runs, writes: await metric(leader, /^dlog_stream_writes_total.*"written"/) });
 
-    await park('warm-up-', 2_000);
-    await queue.cancel({ state: 'parked' });
+    // The first jobs also fill the nodes' caches, whose size is fixed.
+    await park('first-');
     const before = await Promise.all(nodes.map(bytesIn));
-    await park('', count);
+    await park('');
     const bytesEach = (await Promise.all(nodes.map(bytesIn))).map((after, i) => (after - before[i]!) / count);
     printNote(`bytes for each job: ${bytesEach.map(Math.round).join(', ')}`);
     assert.ok(Math.max(...bytesEach) <= 1_000);
