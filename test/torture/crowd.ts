@@ -22,12 +22,12 @@ export interface Crowd {
 /** One in this many clients follows the live tail instead of making requests. */
 const clientsPerTail = 5;
 
-function shopsOf({ faults, release, nodes }: TortureOptions, shared: SharedClientState): Shops | undefined {
+function shopsOf({ faults, release }: TortureOptions, shared: SharedClientState): Shops | undefined {
   const sickMs = sickMsOf(faults);
   if (sickMs === 0) return undefined;
   // A long fault gets the default lease, which outlasts the time between two crashes of a node.
   const leaseMs = Math.round(Math.min(30_000, Math.max(1_000, sickMs / 4)));
-  return new Shops(shared, { leaseMs, release: release?.at.length === nodes ? release.version : undefined });
+  return new Shops(shared, { leaseMs, release: release?.version });
 }
 
 export function startCrowd(

@@ -17,7 +17,7 @@ export interface TortureOptions {
   readonly tellers?: number;
   /** Whether each start of a node randomly picks the current release or the last one. */
   readonly releases?: boolean;
-  /** A kept release that the nodes `at` run throughout. If that is all of them, the shops use its library too. */
+  /** A kept release that the nodes `at` run throughout. The shops use its library, because nodes are updated first. */
   readonly release?: { readonly version: string; readonly at: readonly number[] } | undefined;
   /** Whether the nodes have an archive, and each episode trims the log. Default: true, except with a sick node. */
   readonly trims?: boolean;

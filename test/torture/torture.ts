@@ -47,7 +47,7 @@ four slow plain clients, and no trims, churn, streams, workers or tellers.
   --node ID      the sick node (default: the leader half of the time, and otherwise any)
   --seconds S    how long each fault lasts (default: 20 for a clock, 45 for a disk, and 120 for crashes and pauses)
   --release V    runs the nodes and the library of the last release, which is ${lastRelease}
-  --release-at a,b  runs that release only at these nodes, with the current library
+  --release-at a,b  runs that release only at these nodes
 
 Exit code: 0 all guarantees held, 1 one was violated, 2 the arguments were invalid.
 `;
