@@ -114,7 +114,7 @@ export const seededBugs: readonly SeededBug[] = [
   bug(['missedIsNotDone', 'R36', 'actors/ingress/sends', 'beginsAnew', 1, /^R10a/]),
   bug(['ageByWallClock', 'R37', 'actors/replication/core', 'keptForAWhile', 1, /^I25/]),
   bug(['lastFileFilled', 'R38', 'protocol/election/ballot', 'fullDisks', 1, /^R38/]),
-  bug(['toldKeysUnread', 'R33', 'protocol/logicalLog', 'leadsAnew', 2, /^R10a/]),
+  bug(['toldKeysUnread', 'R33', 'actors/replication/leader/leader', 'leadsAnew', 2, /^R10a/]),
   // Reads
   bug(['tokenIgnored', 'PROTOCOL §6, §8', 'actors/reads/reads', 'all', 5, /^H(13|14|15|20)/]),
   bug(
@@ -209,7 +209,7 @@ export const seededBugs: readonly SeededBug[] = [
   bug(['lettersTakenTwice', 'R74', 'database/decide/groups/decide', [], 3, /^I37:.*twice/], controlled),
   // The archive
   bug(['uploadsUncommitted', 'R61', 'actors/archive/localLog', 'isolatedUploader', 1, /^I31/]),
-  bug(['overwrites', 'R62', 'actors/archive/uploader', 'carelessStore', 1, /^I31.*overwritten/]),
+  bug(['overwrites', 'R62', 'actors/archive/uploader', 'carelessStore', 2, /^I31.*overwritten/]),
   bug(['adoptsUnread', 'R63', 'actors/archive/uploader', 'copiedDisks', 1, /^R63: the objects/]),
   bug(['ownEndAfterConflict', 'R63', 'actors/archive/uploader', 'stopsDuringUpload', 1, /^I32/]),
   bug(['trimsByDeltas', 'R64', 'actors/archive/uploader', 'outage', 1, /^I32/]),

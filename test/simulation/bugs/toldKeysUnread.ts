@@ -3,17 +3,21 @@
  * messages with those keys, a retried write is appended again.
  */
 
-import type { Index } from '../../../protocol/epoch.ts';
-import type { Batch } from '../../../protocol/formats/batch.ts';
-import * as real from '../../../protocol/logicalLog.ts';
+import { mock } from 'node:test';
+import * as real from '../../../actors/replication/leader/leader.ts';
 
-export * from '../../../protocol/logicalLog.ts';
+export * from '../../../actors/replication/leader/leader.ts';
 
-export class LogicalLog extends real.LogicalLog {
-  /** Hides key checkpoints from a new leader, which is the only caller without a byte limit. */
-  override batchesAfter(index: Index, maxBytes: number): readonly Batch[] | 'cold' {
-    const batches = super.batchesAfter(index, maxBytes);
-    const isAll = maxBytes === Number.POSITIVE_INFINITY && batches !== 'cold';
-    return isAll ? batches.filter(({ type }) => type !== 'keys') : batches;
+export class Leader extends real.Leader {
+  constructor(...parts: ConstructorParameters<typeof real.Leader>) {
+    const [{ log }] = parts;
+    const uncommitted = log.batchesAfter(log.commit, Number.POSITIVE_INFINITY);
+    const batches = uncommitted === 'cold' ? [] : uncommitted;
+    const hiding = mock.method(log, 'batchesAfter');
+    hiding.mock.mockImplementationOnce(() => batches.filter(({ type }) => type !== 'keys'));
+    super(...parts);
+    hiding.mock.restore();
+    // A log that has just been replaced also has no committed format yet, which would hold the writes back too.
+    if (batches.some(({ type }) => type === 'keys')) Object.defineProperty(this.changes, 'isRaising', { value: false });
   }
 }
