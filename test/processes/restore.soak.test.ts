@@ -112,10 +112,12 @@ Restore(
       assert.ok((await node.list()).equals(there));
       // A cluster that holds other messages is refused.
       await node.append(['of somebody else']);
-      assert.match((await run(restore, folder)).said, /the cluster has message 4011, but the backup ends at 4010\n$/);
+      const foreignId = messagesIn(await node.list()).at(-1)?.id;
+      const refusal = `the cluster has message ${foreignId}, but the backup ends at 4010\n`;
+      assert.match((await run(restore, folder)).said, refusal);
       const gap = await run(`sed 2d messages.ndjson | node ${wrapper.join(' ')}`, folder);
       const why = 'standard input, line 2: expected message 2; a backup must list every message in order';
-      assert.equal(gap, { code: 1, said: `The cluster already has messages up to id 4011\n${why}\n` });
+      assert.equal(gap, { code: 1, said: `The cluster already has messages up to id ${foreignId}\n${why}\n` });
     }, three)();
   }, three),
 );

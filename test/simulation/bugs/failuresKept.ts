@@ -1,12 +1,11 @@
 /** Failures do not return to 0 when the position moves (R55). The messages after a dead letter become dead letters too. */
 
-import * as real from '../../../database/decide/groups/decide.ts';
+import * as real from '../../../database/decide/groups/leases.ts';
 
-export * from '../../../database/decide/groups/decide.ts';
+export * from '../../../database/decide/groups/leases.ts';
 
-export const decideForGroup: typeof real.decideForGroup = (table, request, moment) => {
-  const decided = real.decideForGroup(table, request, moment);
-  if (typeof decided === 'string' || decided.kind !== 'position' || request.kind !== 'ack') return decided;
-  const failures = table.groups.get(request.group)?.positionIn(request.receipt.stream).failures ?? 0;
-  return { ...decided, position: { ...decided.position, failures } };
+export const buried: typeof real.buried = (dying, message) => {
+  const decided = real.buried(dying, message);
+  const { failures, isDead, error } = dying;
+  return { ...decided, position: { ...decided.position, failures, isDead, error } };
 };

@@ -164,18 +164,18 @@ export const seededBugs: readonly SeededBug[] = [
     streams,
   ),
   bug(
-    ['refusesBeforeCommit', 'R44', 'actors/replication/leader/streams/streamWriter', ['slow disk'], 10, /^H22/],
+    ['refusesBeforeCommit', 'R44', 'actors/replication/leader/streams/streamWriter', ['slow disk'], 7, /^H22/],
     streams,
   ),
   bug(['conditionsBeforeKey', 'R45', 'actors/replication/leader/deduplicator', ['reset'], 1, /^H22.*its key/], streams),
-  bug(['clockCountedTwice', 'R47', 'actors/replication/applier', ['stop'], 13, /^I38:.*early/], streams),
-  bug(['keptDuringTrim', 'R77', 'actors/replication/leader/trimming/trimmer', ['trim'], 1, /^I27/], streams),
+  bug(['clockCountedTwice', 'R47', 'actors/replication/applier', ['stop'], 12, /^I38:.*early/], streams),
+  bug(['keptDuringTrim', 'R77', 'actors/replication/leader/trimming/trimmer', ['trim'], 4, /^I27/], streams),
   bug(
     ['checkpointOfCommitted', 'R49', 'actors/replication/leader/trimming/checkpointer', ['trim'], 11, /^I26/],
     streams,
   ),
   bug(['startPassesTable', 'R49', 'actors/replication/leader/trimming/trimmer', ['trim', 'kill'], 5, /^I26/], streams),
-  bug(['imageUnconfirmed', 'R79', 'actors/store/image/tableRecovery', ['trim', 'kill'], 5, /^I26/], streams),
+  bug(['imageUnconfirmed', 'R79', 'actors/store/image/tableRecovery', ['trim', 'kill'], 16, /^I26/], streams),
   bug(['servesBeforeStart', 'R50', 'actors/replication/applier', 'copiesStreams', 1, /^I26/], streams),
   bug(['copyDueByPlace', 'R51', 'actors/replication/leader/trimming/copier', ['trim'], 2, /^I27/], streams),
   // Consumer groups. The last four bugs above would break them too.
@@ -195,8 +195,8 @@ export const seededBugs: readonly SeededBug[] = [
   }),
   bug(['renewalIgnored', 'R53', 'database/decide/groups/deadlines', [], 1, /^I29/], groups),
   bug(['oldDeadlineSurvives', 'R55', 'database/decide/groups/deadlines', [], 1, /^I29/], groups),
-  bug(['failuresKept', 'R55', 'database/decide/groups/decide', [], 5, /^H26.*healthy/], groups),
-  bug(['neverSingle', 'R55', 'database/decide/groups/decide', [], 1, /^H26.*crashed/], groups),
+  bug(['failuresKept', 'R55', 'database/decide/groups/leases', [], 1, /^H26.*healthy/], groups),
+  bug(['neverSingle', 'R55', 'database/decide/groups/decide', [], 2, /^H26.*crashed/], groups),
   bug(['oneTry', 'R56', 'database/decide/groups/decide', [], 2, /^H26.*healthy/], groups),
   bug(['gapSkipped', 'R57', 'database/decide/groups/delivery', ['trim'], 1, /^H24/], groups),
   bug(['deadBeforeLost', 'R57', 'database/decide/groups/delivery', ['trim'], 3, /^H26.*healthy/], groups),
@@ -205,7 +205,7 @@ export const seededBugs: readonly SeededBug[] = [
   bug(['deadlinesForgotten', 'R58', 'database/decide/groups/deadlines', ['stop'], 3, /^H26.*lag/], groups),
   // Timers and job control
   bug(['timerSurvivesFiring', 'R71', 'database/decide/streams/decide', ['stop'], 2, /^I36:.*fired before/], controlled),
-  bug(['checkpointWithoutTimers', 'R71', 'database/table/checkpoint', ['trim', 'stop'], 12, /^I26/], controlled),
+  bug(['checkpointWithoutTimers', 'R71', 'database/table/checkpoint', ['trim', 'stop'], 1, /^I26/], controlled),
   bug(['lettersTakenTwice', 'R74', 'database/decide/groups/decide', [], 3, /^I37:.*twice/], controlled),
   // The archive
   bug(['uploadsUncommitted', 'R61', 'actors/archive/localLog', 'isolatedUploader', 1, /^I31/]),

@@ -13,8 +13,12 @@ type Done = (error: NodeJS.ErrnoException | null, bytes: number) => void;
 const { open, writev, fdatasync } = fs;
 const changed: { open: unknown; writev: unknown } = fs;
 
-changed.open = (path: fs.PathLike, flags: fs.OpenMode, done: (error: Error | null, fd: number) => void) =>
-  open(path, typeof flags === 'number' ? flags & ~fs.constants.O_DSYNC : flags, done);
+changed.open = (
+  path: fs.PathLike,
+  flags: fs.OpenMode,
+  mode: fs.Mode,
+  done: (error: Error | null, fd: number) => void,
+) => open(path, typeof flags === 'number' ? flags & ~fs.constants.O_DSYNC : flags, mode, done);
 
 changed.writev = (fd: number, parts: NodeJS.ArrayBufferView[], at: number, done: Done) =>
   writev(fd, parts, at, (error, bytes) => {
