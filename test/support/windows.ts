@@ -21,8 +21,7 @@ import { join } from 'node:path';
 import { built } from '../../tools/harness/built.ts';
 import { until } from './waiting.ts';
 
-/** The oldest Node version that the project supports. Newer ones need a newer Windows than wine provides. */
-const nodeVersion = '20.20.2';
+const nodeVersion = '26.15.0';
 const sourceFolders =
   'protocol database actors transport storage diagnosis api http client server command scripts'.split(' ');
 const root = join(import.meta.dirname, '../../');

@@ -29,8 +29,8 @@ const maxElements = 9_990;
 export const numbered = (name: string, i: number): string => `${name}-with-ā-and-${i}`;
 
 function exampleOf({ id, examples }: Call): { path: string; text: string } {
-  const example = examples.find(({ status = 500 }) => status < 300);
-  if (!example) throw new Error(`${id} needs an example that succeeds`);
+  const example = examples.find(({ status = 500 }) => status < 300) ?? examples.find(({ status }) => status === 409);
+  if (!example) throw new Error(`${id} needs an example that succeeds, or that meets only a conflict`);
   return { path: example.path, text: example.body?.type === mediaTypes.json ? example.body.text : '' };
 }
 
