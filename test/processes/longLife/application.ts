@@ -1,6 +1,6 @@
 /**
- * The application of the long life: orders are jobs with steps, mails are plain jobs, and reports run on schedules. All queues have
- * their default settings.
+ * The application of the long life: orders are jobs with steps, mails are plain jobs, and reports run on schedules. The queues have
+ * their default settings, except for the number of orders that are kept.
  *
  * Whatever must happen exactly once attaches a receipt, which the customers check (customers.ts).
  */
@@ -36,7 +36,10 @@ export const schedules = { often: { everyMs: 1_000 }, cron: { cron: '*/5 * * * *
 export const chargeNotes = ['asking the bank', 'waiting for its answer'];
 
 export const mailQueue = (log: Log) => log.queue<Mail, string>('mails');
-export const orderQueue = (log: Log) => stepQueue<Order, string, OrderEvents>(log, 'orders');
+/** Orders have their own ids, so by default they would stay for a day. Disk and memory are meant to grow until these counts are reached. */
+export const keptJobs = { orders: 10_000, mails: 100_000 };
+export const orderQueue = (log: Log) =>
+  stepQueue<Order, string, OrderEvents>(log, 'orders', { keepFinished: { count: keptJobs.orders } });
 
 export const createMail = (name: string): Mail => ({ name, text: '.'.repeat(80) });
 /** The names of the mails that an order sends as its children. */

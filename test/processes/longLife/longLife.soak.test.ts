@@ -21,7 +21,7 @@ import { pause, productionDefaults, type RealCluster, untilTrue } from '../../su
 import { ok } from '../../support/wholeReads.ts';
 import { type Disks, reasonAgainstDisks, withDisks } from '../../torture/root/disks.ts';
 import { startBy } from '../../torture/root/room.ts';
-import { schedules, type Version } from './application.ts';
+import { keptJobs, schedules, type Version } from './application.ts';
 import { Customers } from './customers.ts';
 import { bucketOf, Fleet, nodes, patienceMs, workers } from './fleet.ts';
 import {
@@ -47,8 +47,6 @@ const faultGapMs = Math.max(15_000, lifeMs / 60);
 /** How long each stage of the upgrade lasts. */
 const stageMs = faultGapMs / 4;
 const survivor = 2;
-/** The finished jobs that a queue keeps by default. Disk and memory are meant to grow until it has that many. */
-const keptJobs = 100_000;
 /** The archive can level off only if its retention is much shorter than the run. */
 const archiveSeconds = 120;
 const maxViolations = 20;
@@ -207,8 +205,9 @@ OnDisks('ends each job exactly once, and levels off in disk, bucket, memory, fil
     const wasFull = cluster.nodes.some((node) => node.logLines().some(({ event }) => event === 'disk_full'));
     assert.not(wasFull, 'a disk was full');
     if (minutes < fullMinutes) return say('skipped: the check of the levels, which needs the full hour');
-    const { orders = 0, mails = 0 } = thirds[1]?.at(-1)?.finished ?? {};
-    assert.ok(Math.min(orders, mails) > keptJobs, `${orders} orders and ${mails} mails are too few for a steady state`);
+    const { orders = 0, mails = 0 } = thirds[1]?.[0]?.finished ?? {};
+    const isSteady = orders > keptJobs.orders && mails > keptJobs.mails;
+    assert.ok(isSteady, `${orders} orders and ${mails} mails are too few for a steady state`);
     assert.equal(
       trends.filter(({ isGrowing }) => isGrowing),
       [],
