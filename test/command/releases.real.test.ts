@@ -142,7 +142,7 @@ heavy(Releases)('a new node among older ones says why it refuses them, and backu
   }),
 );
 
-Releases('backup saves what a damaged log below the floor still has, and says that the rest is missing', () =>
+heavy(Releases)('backup saves what a damaged log below the floor still has, and says that the rest is missing', () =>
   withFormat9(1, async (cluster, file) => {
     const node = cluster.node(1);
     await node.kill('SIGTERM');

@@ -1,4 +1,4 @@
-"""A producer for python.real.test.ts. It fails if a result is wrong."""
+"""A producer for python.soak.test.ts. It fails if a result is wrong."""
 import datetime
 import os
 import threading

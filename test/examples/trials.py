@@ -1,4 +1,4 @@
-"""A worker for python.real.test.ts. A job's value says what its handler does."""
+"""A worker for python.soak.test.ts. A job's value says what its handler does."""
 import datetime
 import math
 import os

@@ -1,6 +1,6 @@
 /**
  * Real nodes raise a saved folder to the floor format on a bad day (R40). The simulator tries crashes at every point, and
- * test/processes/belowFloor.real.test.ts has the clusters that run an earlier release.
+ * test/processes/belowFloor.soak.test.ts has the clusters that run an earlier release.
  */
 import { mkdtempSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -94,7 +94,7 @@ async function servesReads(cluster: RealCluster, ...flags: string[]): Promise<vo
 const takesWrite = (node: RealNode): Promise<void> =>
   untilTrue('a write to succeed', async () => (await node.post('in the new format')).status === 200);
 
-OnDisks('leaves a full disk readable, and is done once there is room', () =>
+heavy(OnDisks)('leaves a full disk readable, and is done once there is room', () =>
   withDisks({ ...oneNode, diskMib: 512 }, async (cluster, disks) => {
     const node = withSavedFolder(cluster, disks.folder(1));
     // The saved folder lacks the lock of an orderly stop, without which a node needs room to copy its files.

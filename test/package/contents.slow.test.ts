@@ -10,6 +10,7 @@ import * as assert from 'uvu/assert';
 import { release } from '../../client/copies.ts';
 import { asRecord } from '../../protocol/unknown.ts';
 import { built } from '../../tools/harness/built.ts';
+import { heavy } from '../support/seeds.ts';
 
 const root = join(import.meta.dirname, '../../');
 built();
@@ -96,7 +97,7 @@ function reachedByPage(): readonly string[] {
 
 const Package = suite('package');
 
-Package('contains every file that its entry points reach, and no other', async () => {
+heavy(Package)('contains every file that its entry points reach, and no other', async () => {
   const files = packed();
   const { code, packages } = await reachedByCode();
   const types = reachedByTypes();

@@ -48,7 +48,7 @@ Installed('starts three nodes, appends at one, reads at another, and stops them'
   assert.match(told.text(), /stopped in/);
 });
 
-Installed('lets a command finish after Ctrl-C, even through npx and its shell', async () => {
+heavy(Installed)('lets a command finish after Ctrl-C, even through npx and its shell', async () => {
   const { promise: isAsked, resolve: asked } = Promise.withResolvers<void>();
   const silent = createServer((request, response) => {
     if (request.method === 'POST')

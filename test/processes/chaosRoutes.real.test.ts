@@ -88,7 +88,7 @@ heavy(Routes)('resume a paused node even after its supervisor was killed, so tha
   await untilTrue('its end', () => !runs());
 });
 
-Routes('kill, revive, pause, partition and heal another node, and the logs agree', async () => {
+heavy(Routes)('kill, revive, pause, partition and heal another node, and the logs agree', async () => {
   const { cluster, ids, logDir } = await theTown();
   const [a, b, c] = ids as [number, number, number];
   const page = (await new LiveClient(a).opened()).want({ everyMs: 200 });

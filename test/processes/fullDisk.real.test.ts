@@ -31,7 +31,7 @@ Full('on the leader: another node takes over, and no acknowledged write is lost,
   });
 });
 
-Full(
+heavy(Full)(
   'on all three nodes: each reports it, no write has an unknown outcome, and writes resume once there is space',
   async () => {
     await withDisks({}, async (cluster, disks) => {

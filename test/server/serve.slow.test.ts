@@ -16,7 +16,7 @@ import { startNode } from '../../server/node/startNode.ts';
 import { untilWritable } from '../../server/writable.ts';
 import { VirtualClock } from '../../testing/virtualClock.ts';
 import { freePort } from '../../tools/harness/ports.ts';
-import { isSoak } from '../support/seeds.ts';
+import { heavy, isSoak } from '../support/seeds.ts';
 import { untilTrue } from '../support/waiting.ts';
 import { worldSuite } from '../support/worldSuite.ts';
 
@@ -115,7 +115,7 @@ Serve(
   },
 );
 
-Serve(
+heavy(Serve)(
   'a node that has lost its data begins no empty log beside its archive, or beside one that it cannot read',
   async (folder) => {
     const bucket = join(folder, 'bucket');

@@ -21,6 +21,7 @@ import { unfinishedRewriteName } from '../../protocol/formats/fileNames.ts';
 import { fileDisk } from '../../storage/fileDisk.ts';
 import { type HeldFolder, type HoldOptions, holdFolder } from '../../storage/lock/heldFolder.ts';
 import { captureOutput, type ScriptProcess } from '../support/clusterScript.ts';
+import { heavy } from '../support/seeds.ts';
 import { pause, untilTrue } from '../support/waiting.ts';
 import { ask, fileBytes } from './asking.ts';
 
@@ -90,7 +91,7 @@ const changes = [
   ...['create', 'rename', 'recycle', 'remove', 'shorten', 'take over'],
 ];
 
-Held('a change that a paused holder makes after a takeover fails, and harms nothing', async () => {
+heavy(Held)('a change that a paused holder makes after a takeover fails, and harms nothing', async () => {
   const tryLate = (change: string): Promise<void> =>
     inWorld(async ({ dir, hold, lateHolder, deleteLock, textOf }) => {
       const holder = await lateHolder(change);

@@ -3,7 +3,7 @@ import * as assert from 'uvu/assert';
 import { createActor, createMachine } from 'xstate-pinned';
 import { VirtualClock } from '../../testing/virtualClock.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
-import { slow } from '../support/seeds.ts';
+import { heavy } from '../support/seeds.ts';
 import { SimulatedProcess } from '../support/simulatedProcess.ts';
 
 const Time = suite('virtual clock');
@@ -131,7 +131,7 @@ Time('drives the delayed transitions of an XState actor', () => {
 });
 
 // If each operation were linear in the number of timers, this would run into the timeout of its file.
-slow(Time)('sets, clears and fires a million timers', () => {
+heavy(Time)('sets, clears and fires a million timers', () => {
   const clock = new VirtualClock();
   const random = new SeededRandom(1);
   let fired = 0;

@@ -50,7 +50,7 @@ test('goes through connecting, live, stale, reconnecting and live again without 
   });
 });
 
-test('fetches what it missed in a background tab, and a gap below its newest message', async () => {
+heavy(test)('fetches what it missed in a background tab, and a gap below its newest message', async () => {
   const views = (lastId: number) => [seen(aView(8001, { status: { lastId } }))];
   const feed = await fakeFeed(aHello({ views: views(3), history: { messages: [aMessage(1), aMessage(3)] } }));
   feed.log = [1, 2, 3].map((id) => aLogLine(id));
@@ -226,7 +226,7 @@ test('retries a send like any client until its outcome is known, and keeps the t
   });
 });
 
-test('offers fault injection only if the node allows it, and asks for confirmation', async () => {
+heavy(test)('offers fault injection only if the node allows it, and asks for confirmation', async () => {
   const feed = await fakeFeed(aHello({ chaos: { supervised: true, active: [] } }));
   await onPage(
     feed,

@@ -99,7 +99,9 @@ async function checkPages({ log, open }: QueuesWorld): Promise<void> {
   await page.locator('.job-list').getByRole('link', { name: 'job-30' }).waitFor();
 }
 
-test('say why each job has not run, who uses up the queue, and how a schedule has run', () => withQueues(checkPages));
+heavy(test)('say why each job has not run, who uses up the queue, and how a schedule has run', () =>
+  withQueues(checkPages),
+);
 heavy(test)('lead to the group and the record while the nodes do not know the states of jobs', () =>
   withQueues(async ({ log, cluster, open }) => {
     const post = async (path: string, body: object): Promise<void> => {

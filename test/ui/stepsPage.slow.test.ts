@@ -122,40 +122,43 @@ heavy(test)('shows the whole result of a step, and retries the dead children of 
   assert.is((await labels.counts()).dead, 1, 'the job that is no child stays dead');
 });
 
-test("shows a schedule's last run in the state of its job, and finds schedules", async ({ log, cluster, page }) => {
-  const reports = log.queue<string>('reports');
-  const gate = Promise.withResolvers<void>();
-  let handle = (): Promise<void> => Promise.reject(new PermanentFailure('no data'));
-  reports.work(() => handle());
-  await reports.schedule('Sales/EU', 'sales', { everyMs: 86_400_000 });
-  await reports.schedule('other', 'other', { everyMs: 86_400_000 });
-  await goTo(page, '#schedules');
-  await page.getByLabel('Name, queue or stream').fill('nothing');
-  await see(page, 'No schedule matches.');
-  await page.getByLabel('Name, queue or stream').fill('sales/e ');
-  const lastRun = (name: string) => page.getByRole('row').getByRole('link', { name, exact: true });
-  const runNow = async (): Promise<void> => {
-    await page.getByRole('button', { name: 'Run now' }).click();
-    await page.getByRole('button', { name: 'Confirm' }).click();
-  };
-  await runNow();
-  await lastRun('Dead').waitFor();
-  handle = async () => {};
-  await reports.retry({ state: 'dead' });
-  await lastRun('Done').waitFor();
+heavy(test)(
+  "shows a schedule's last run in the state of its job, and finds schedules",
+  async ({ log, cluster, page }) => {
+    const reports = log.queue<string>('reports');
+    const gate = Promise.withResolvers<void>();
+    let handle = (): Promise<void> => Promise.reject(new PermanentFailure('no data'));
+    reports.work(() => handle());
+    await reports.schedule('Sales/EU', 'sales', { everyMs: 86_400_000 });
+    await reports.schedule('other', 'other', { everyMs: 86_400_000 });
+    await goTo(page, '#schedules');
+    await page.getByLabel('Name, queue or stream').fill('nothing');
+    await see(page, 'No schedule matches.');
+    await page.getByLabel('Name, queue or stream').fill('sales/e ');
+    const lastRun = (name: string) => page.getByRole('row').getByRole('link', { name, exact: true });
+    const runNow = async (): Promise<void> => {
+      await page.getByRole('button', { name: 'Run now' }).click();
+      await page.getByRole('button', { name: 'Confirm' }).click();
+    };
+    await runNow();
+    await lastRun('Dead').waitFor();
+    handle = async () => {};
+    await reports.retry({ state: 'dead' });
+    await lastRun('Done').waitFor();
 
-  // The many skipped runs leave the running one outside the newest messages.
-  handle = () => gate.promise;
-  await runNow();
-  await lastRun('Running').waitFor();
-  await cluster.advance(2_000);
-  await log.stream('jobs/reports/schedules/Sales%2FEU').append(Array(20).fill({ value: 'sales' }));
-  await reports.cancel({ state: 'running' });
-  gate.resolve();
-  await see(page, 'The runs that became due meanwhile were skipped.');
-  await lastRun('Cancelled').click();
-  await page.locator('.job-state', { hasText: /^Cancelled/ }).waitFor();
-});
+    // The many skipped runs leave the running one outside the newest messages.
+    handle = () => gate.promise;
+    await runNow();
+    await lastRun('Running').waitFor();
+    await cluster.advance(2_000);
+    await log.stream('jobs/reports/schedules/Sales%2FEU').append(Array(20).fill({ value: 'sales' }));
+    await reports.cancel({ state: 'running' });
+    gate.resolve();
+    await see(page, 'The runs that became due meanwhile were skipped.');
+    await lastRun('Cancelled').click();
+    await page.locator('.job-state', { hasText: /^Cancelled/ }).waitFor();
+  },
+);
 
 heavy(test)(
   'pages through many steps, leaves a parked job alone, and explains a rollback',

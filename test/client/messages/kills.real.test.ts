@@ -9,6 +9,7 @@ import { connect, type Message } from '../../../client/node.ts';
 import { messagesIn } from '../../history/messages.ts';
 import { logAt } from '../../support/nodeCalls.ts';
 import type { RealCluster } from '../../support/realCluster.ts';
+import { heavy } from '../../support/seeds.ts';
 import { SharedCluster } from '../../support/sharedCluster.ts';
 import { pause, untilTrue } from '../../support/waiting.ts';
 
@@ -74,7 +75,7 @@ Cluster('the library writes and reads each message exactly once while the leader
   }),
 );
 
-Cluster('docs/append.mjs resumes when its own node is killed', () =>
+heavy(Cluster)('docs/append.mjs resumes when its own node is killed', () =>
   shared.use(async (cluster) => {
     const log = connect(urlsOf(cluster));
     const { id: after } = await log.append('before the script');

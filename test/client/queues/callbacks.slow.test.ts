@@ -7,6 +7,7 @@ import { connect, PermanentFailure, RetryLater } from '../../../client/node.ts';
 import { asRecord } from '../../../protocol/unknown.ts';
 import { testLog } from '../../../testing/index.ts';
 import { json } from '../../command/user.ts';
+import { heavy } from '../../support/seeds.ts';
 import { blockEventLoop, pause, untilTrue } from '../../support/waiting.ts';
 import { all, failureOf } from '../outcomes.ts';
 import { printingTests } from '../workers/printing.ts';
@@ -113,7 +114,7 @@ test('addedAt is the time of the add, also after a delay and in a replay', async
   }
 });
 
-test('leases are renewed between handlers that block the event loop', async ({ log }) => {
+heavy(test)('leases are renewed between handlers that block the event loop', async ({ log }) => {
   const queue = log.queue('q');
   const jobs = await queue.addAll(numbers(10));
   const together = aGate();
@@ -130,7 +131,7 @@ test('leases are renewed between handlers that block the event loop', async ({ l
   assert.is(runs, 10);
 });
 
-test('a client whose event loop was blocked does not blame its node', async ({ log, url }) => {
+heavy(test)('a client whose event loop was blocked does not blame its node', async ({ log, url }) => {
   const notices: string[] = [];
   const own = connect(url, { notice: (text) => notices.push(text) });
   await own.stream('s').append([1]);

@@ -1,10 +1,12 @@
 /** Steps off their usual path: bad arguments, refused writes, lost responses, and a runtime without turns. */
+
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect, type Log } from '../../../client/node.ts';
 import { pageRuntime } from '../../../client/runtime/runtime.ts';
 import { connectIn } from '../../../client/session/full.ts';
 import { type StepJob, stepQueue } from '../../../client/steps/index.ts';
+import { heavy } from '../../support/seeds.ts';
 import { failureOf } from '../outcomes.ts';
 import { queueTests, refusal, valuesOf, withRequests } from '../queues/queues.ts';
 
@@ -69,7 +71,7 @@ test('a step that can never be stored fails for good', (log) => {
   ]);
 });
 
-test('no function starts whose result could not be stored', async (log) => {
+heavy(test)('no function starts whose result could not be stored', async (log) => {
   let started = 0;
   const handler: Handler = ({ step }) =>
     Promise.all(Array.from({ length: 25_010 }, (_, i) => step(`${i}`, () => void started++)));

@@ -1,4 +1,5 @@
 /** Job queues in a backup, also beside the library of the last release. */
+
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
@@ -6,6 +7,7 @@ import { asRecord } from '../../../protocol/unknown.ts';
 import { lastRelease, libraryOf } from '../../../tools/harness/releases.ts';
 import { QueueCalls } from '../../http/queues/queueCalls.ts';
 import { addWaitingJobs, readyOrder, runAll } from '../../http/queues/waitingJobs.ts';
+import { heavy } from '../../support/seeds.ts';
 import { untilTrue } from '../../support/waiting.ts';
 import { behindProxy } from '../proxy.ts';
 import { run } from '../running.ts';
@@ -151,7 +153,7 @@ Backup("a sequence's jobs that are due together keep their order", async (user) 
   })();
 });
 
-Backup(
+heavy(Backup)(
   'a restore continues after a failure at any step, and workers of the last release then run its jobs',
   async (user) => {
     await withLog(user, addJobs);

@@ -15,6 +15,7 @@ import { pageOf } from '../../../http/docs/page.ts';
 import { inWorld } from '../../support/httpWorld.ts';
 import { withServer } from '../../support/loopbackServer.ts';
 import { needs } from '../../support/needs.ts';
+import { heavy } from '../../support/seeds.ts';
 import { commandsOn } from './pageText.ts';
 
 const root = join(import.meta.dirname, '../../../');
@@ -43,7 +44,7 @@ Commands('appear on the page, one per example, in order', () => {
 
 const withCurl = needs('curl') ? Commands : Commands.skip;
 
-withCurl('that use curl send the described requests', async () => {
+heavy(withCurl)('that use curl send the described requests', async () => {
   const requests: { readonly req: IncomingMessage; readonly body: string }[] = [];
   const record: RequestListener = async (req, res) => {
     requests.push({ req, body: await text(req) });

@@ -39,7 +39,7 @@ slow(Document)('is valid OpenAPI 3.1, with and without chaos', async () => {
   }
 });
 
-slow(Document)('fails validation if an error is planted in it', async () => {
+heavy(Document)('fails validation if an error is planted in it', async () => {
   const planted = JSON.parse(JSON.stringify(documentOf(true)));
   delete planted.paths['/leader'].get.responses['200'].description;
   assert.not((await validate(planted)).valid);
@@ -292,7 +292,7 @@ const ofWrites: readonly RequestErrorCode[] = [
   'DISK_FULL',
 ];
 
-slow(Answers)('of a node that is failing, full, token-protected or buggy are all described', async () => {
+heavy(Answers)('of a node that is failing, full, token-protected or buggy are all described', async () => {
   const faults: string[] = [];
   const tell = async (world: HttpWorld): Promise<void> => {
     for (const operation of callsOf(false)) faults.push(...(await faultsOf(world, operation, {})));

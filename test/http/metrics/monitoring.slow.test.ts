@@ -19,6 +19,7 @@ import {
   seriesIn,
 } from '../../support/monitoring.ts';
 import { needs } from '../../support/needs.ts';
+import { heavy } from '../../support/seeds.ts';
 
 const root = join(import.meta.dirname, '../../../');
 
@@ -188,7 +189,7 @@ withPromtool(
   inExposition((text) => promtool(['check', 'metrics'], text)),
 );
 withPromtool('takes the example configuration and the alerts', () => promtool(['check', 'config', 'prometheus.yml']));
-withPromtool('sees every alert fire where it must, and only there', () =>
+heavy(withPromtool)('sees every alert fire where it must, and only there', () =>
   promtool(['test', 'rules', `${root}test/http/metrics/monitoring.alerts.yml`]),
 );
 Promtool.run();

@@ -18,7 +18,7 @@ import { openApiOf } from '../../../http/docs/openapi/document.ts';
 import { defaultLimits } from '../../../http/load/limits.ts';
 import { type OpenApi, OpenApiValidator } from '../../support/describedApi.ts';
 import { atNodes, callAt, type Listening } from '../../support/nodeCalls.ts';
-import { isSoak, slow } from '../../support/seeds.ts';
+import { heavy, isSoak } from '../../support/seeds.ts';
 import { largeWrites } from '../../support/testCluster.ts';
 import { unlimitedIn, Variants } from './variants.ts';
 
@@ -160,7 +160,7 @@ Limits('cover every string, number, list and object of a request', () => {
   assert.equal(unlimited, []);
 });
 
-slow(Limits)(
+heavy(Limits)(
   'are the same at the node as in its description, and no value within or beyond them makes it fail',
   atNodes(
     async ([node]) => {

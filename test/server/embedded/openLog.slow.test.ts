@@ -116,7 +116,7 @@ test("hides a new folder from git, but only the token in a folder with the user'
   assert.equal(ignored, ['*\n', '/access\n']);
 });
 
-test('needs no right to the parent folder under `node --permission`', async ({ dir }) => {
+heavy(test)('needs no right to the parent folder under `node --permission`', async ({ dir }) => {
   const root = join(import.meta.dirname, '../../..');
   const rights = ['worker', 'net', `fs-read=${root}`, `fs-read=${dir}`, `fs-write=${dir}`];
   const program = `const log = await (await import('./server/index.ts')).openLog({ dir: process.argv[1] });
@@ -213,7 +213,7 @@ heavy(test)(
   },
 );
 
-test("the node's thread does not run what NODE_OPTIONS preloads", async ({ host, parent }) => {
+heavy(test)("the node's thread does not run what NODE_OPTIONS preloads", async ({ host, parent }) => {
   const preload = join(parent, 'preload.cjs');
   writeFileSync(preload, "if (!require('node:worker_threads').isMainThread) throw new Error('loaded twice');");
   const idle = host('idle', { NODE_OPTIONS: `--require "${preload}"` });
@@ -308,50 +308,47 @@ test('commands reach an open log, open a closed one, and restore into a new one'
   assert.is((await command(['status', '--urls', 'http://127.0.0.1:1'])).code, 2);
 });
 
-test('commands reach the node directly, even if the global fetch goes through a proxy', async ({
-  open,
-  command,
-  parent,
-}) => {
-  await (await open()).queue('q').add(1, { id: 'a' });
-  const { fetch } = globalThis;
-  globalThis.fetch = () => Promise.reject(new Error('the proxy refuses this address'));
-  try {
-    const backup = ['backup', join(parent, 'backup.ndjson')];
-    for (const words of [
-      ['status'],
-      ['incidents'],
-      ['jobs', 'q', 'a'],
-      ['streams'],
-      ['retention', '--days', '9', '--yes'],
-      backup,
-    ]) {
-      const { code, err } = await command(words);
-      assert.is(code, 0, `${words}: ${err}`);
+heavy(test)(
+  'commands reach the node directly, even if the global fetch goes through a proxy',
+  async ({ open, command, parent }) => {
+    await (await open()).queue('q').add(1, { id: 'a' });
+    const { fetch } = globalThis;
+    globalThis.fetch = () => Promise.reject(new Error('the proxy refuses this address'));
+    try {
+      const backup = ['backup', join(parent, 'backup.ndjson')];
+      for (const words of [
+        ['status'],
+        ['incidents'],
+        ['jobs', 'q', 'a'],
+        ['streams'],
+        ['retention', '--days', '9', '--yes'],
+        backup,
+      ]) {
+        const { code, err } = await command(words);
+        assert.is(code, 0, `${words}: ${err}`);
+      }
+    } finally {
+      globalThis.fetch = fetch;
     }
-  } finally {
-    globalThis.fetch = fetch;
-  }
-});
+  },
+);
 
-test('a copy of the folder is a log of its own, also while the original is open', async ({
-  open,
-  command,
-  parent,
-  dir,
-}) => {
-  const log = await open();
-  await log.queue('q').add(1, { id: 'a' });
-  const copy = join(parent, 'copy');
-  // Like `cp -r` on macOS, this leaves the socket of the lock out.
-  cpSync(dir, copy, { recursive: true, filter: (path) => !path.includes('.lock-') });
-  assert.is((await command(['jobs', 'q', 'a', '--cancel'], copy)).code, 0);
-  assert.is((await log.queue('q').job('a').status()).state, 'waiting');
+heavy(test)(
+  'a copy of the folder is a log of its own, also while the original is open',
+  async ({ open, command, parent, dir }) => {
+    const log = await open();
+    await log.queue('q').add(1, { id: 'a' });
+    const copy = join(parent, 'copy');
+    // Like `cp -r` on macOS, this leaves the socket of the lock out.
+    cpSync(dir, copy, { recursive: true, filter: (path) => !path.includes('.lock-') });
+    assert.is((await command(['jobs', 'q', 'a', '--cancel'], copy)).code, 0);
+    assert.is((await log.queue('q').job('a').status()).state, 'waiting');
 
-  const second = join(parent, 'second');
-  cpSync(copy, second, { recursive: true });
-  assert.ok(existsSync(join(second, '.lock-1')));
-  assert.is((await (await open({ dir: second })).queue('q').job('a').status()).state, 'cancelled');
-});
+    const second = join(parent, 'second');
+    cpSync(copy, second, { recursive: true });
+    assert.ok(existsSync(join(second, '.lock-1')));
+    assert.is((await (await open({ dir: second })).queue('q').job('a').status()).state, 'cancelled');
+  },
+);
 
 test.run();

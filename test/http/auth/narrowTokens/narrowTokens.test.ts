@@ -6,8 +6,8 @@
  * - The rights that the manual names for a request must suffice. Without any one of them, it must change nothing.
  *
  * A write that succeeds is costly, because the node must then start again. So a quick run lets only some succeed, and sends each sample in
- * only one of its ways. CI lets all succeed and adds the other ways. The soak lets all usual tokens try everything,
- * also at a node whose reads need no token.
+ * only one of its ways. CI lets all succeed. The soak adds the other ways, and lets all usual tokens try everything, also at a node whose
+ * reads need no token.
  */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -76,9 +76,8 @@ function* attemptsOf(sample: Sample, i: number, tokens: Tokens, tokenFor: TokenF
   const ways = waysOf(sample);
   const maySucceed = isFull || callOf(sample).effect === 'read' || i % 8 === 0;
   for (const way of ways) {
-    const isMainWay = isSoak || way === ways[i % ways.length];
-    if (!isMainWay && !isFull) continue;
-    const others = [tokens.forNamesIn(sample), ...(isFull && isMainWay ? usualTokens : [])];
+    if (!isSoak && way !== ways[i % ways.length]) continue;
+    const others = [tokens.forNamesIn(sample), ...(isSoak ? usualTokens : [])];
     for (const caller of [...closeCallersOf(sample, tokens, tokenFor), ...otherCallersOf(sample, others, tokenFor)])
       if (maySucceed || !caller.isEntitled) yield { sample, way, ...caller };
   }

@@ -7,7 +7,6 @@ import { connect } from '../../client/node.ts';
 import { withInProcessCluster } from '../support/inProcessCluster.ts';
 import { hearsAll, succeeds, urlsOf } from '../support/operator.ts';
 import type { RealCluster, RealNode } from '../support/realCluster.ts';
-import { heavy } from '../support/seeds.ts';
 import { untilTrue } from '../support/waiting.ts';
 import { finishesFormat10, Travel, tripsOf } from './applicationOfFormat10.ts';
 import { damage, rescue } from './damage.ts';
@@ -29,14 +28,12 @@ function withSavedFolder(nodes: number, use: (cluster: RealCluster) => Promise<v
 
 const damages = [
   {
-    register: Rescue,
     what: 'cancels each job that has lost steps, and lets the others finish',
     stream: 'jobs/indexed-trips/steps/asleep',
     states: { asleep: 'cancelled', awaiting: 'cancelled', retrying: 'cancelled', parent: 'cancelled' },
     runs: [],
   },
   {
-    register: heavy(Rescue),
     what: 'tells the parent of a child that has lost steps',
     stream: 'jobs/indexed-legs/steps/only',
     states: { asleep: 'done', undone: 'done', retrying: 'done', caller: 'dead', parent: 'cancelled' },
@@ -44,8 +41,8 @@ const damages = [
   },
 ];
 
-for (const { register, what, stream, states, runs } of damages)
-  register(`from a damaged folder ${what}`, () =>
+for (const { what, stream, states, runs } of damages)
+  Rescue(`from a damaged folder ${what}`, () =>
     withSavedFolder(1, async (cluster) => {
       const node = cluster.node(1);
       damage(node, stream);
@@ -69,7 +66,7 @@ for (const { register, what, stream, states, runs } of damages)
     }),
   );
 
-heavy(Rescue)('at a node that has copied the compacted log lets all of them finish', () =>
+Rescue('at a node that has copied the compacted log lets all of them finish', () =>
   withSavedFolder(3, async (cluster) => {
     const [first, second, third] = cluster.nodes as [RealNode, RealNode, RealNode];
     cluster.start();

@@ -14,7 +14,6 @@ import {
   untilTrue,
   withRunningCluster,
 } from '../support/realCluster.ts';
-import { heavy } from '../support/seeds.ts';
 import { postJson } from '../support/shopLoad.ts';
 import { agreedFormat, becomesReady, localValuesOf } from '../support/upgrade.ts';
 import { ok, valuesOf } from '../support/wholeReads.ts';
@@ -88,7 +87,7 @@ BelowFloor(
     }),
 );
 
-heavy(BelowFloor)('serves reads and a backup from a minority, which can go back, and is raised by a majority', () =>
+BelowFloor('serves reads and a backup from a minority, which can go back, and is raised by a majority', () =>
   withOldCluster(async (cluster) => {
     const [first, second, third] = cluster.nodes as [RealNode, RealNode, RealNode];
     await Promise.all(cluster.nodes.map((node) => node.kill('SIGTERM')));
