@@ -3,6 +3,7 @@
  * rejoin with empty disks.
  *
  * - The survivor is a voter that no other fault may damage permanently (see faults.ts), and is not a majority by itself.
+ * - Its log is not empty, because a rescue refuses that.
  * - None of its entries conflicts with a committed one. A partitioned leader may have such entries, and that cannot be detected
  *   once the other nodes are gone: after a rescue, the ids would refer to that leader's messages.
  * - With named streams, it is not in the middle of copying a trimmed or compacted log. Such a rescue loses older streams too (namedStreams.slow.test.ts).
@@ -34,6 +35,7 @@ export function loseAllButOne({
   for (const id of [...cluster.nodes, ...replaced.values()]) cluster.crash(id);
   const left = found.find((id) => {
     cluster.look(id);
+    if (invariants.durableEnd(id) === 0) return false;
     return invariants.isAsCommitted(id) && (!hasStreams || (invariants.knowsItsStart(id) && cluster.hasWholeTable(id)));
   });
   if (left === undefined) return 'power cut at all nodes: none of them can be rescued';
