@@ -5,12 +5,12 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { freePort } from '../support/clusterScript.ts';
 import { call } from '../support/httpCall.ts';
-import { needs } from '../support/needs.ts';
+import { allowed } from '../support/needs.ts';
 import { untilTrue } from '../support/waiting.ts';
-import { Windows } from '../support/windows.ts';
+import { reasonAgainstWine, Windows } from '../support/windows.ts';
 
 const Suite = suite('Windows');
-const OnWindows = needs('wine') ? Suite : Suite.skip;
+const OnWindows = allowed(reasonAgainstWine()) ? Suite : Suite.skip;
 
 OnWindows('npm start elects a leader and serves requests, even after a kill, and its nodes stop cleanly', async () => {
   const windows = new Windows();

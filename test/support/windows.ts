@@ -19,6 +19,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { built } from '../../tools/harness/built.ts';
+import { lacking } from './needs.ts';
 import { until } from './waiting.ts';
 
 const nodeVersion = '26.15.0';
@@ -40,6 +41,15 @@ function nodeFolder(): string {
     rmSync(join(folder, name));
   }
   return bin;
+}
+
+/** Why this machine cannot emulate Windows, or undefined if it can. Node 26 runs under Wine 10, and crashes at its start under Wine 8. */
+export function reasonAgainstWine(): string | undefined {
+  const missing = lacking('wine');
+  if (missing) return missing;
+  const version = execFileSync('wine', ['--version'], { encoding: 'utf8', stdio: 'pipe' }).trim();
+  const major = Number.parseInt(version.replace('wine-', ''), 10);
+  return major >= 10 ? undefined : `this test needs Wine 10, which Debian 13 has, but found ${version}`;
 }
 
 export interface Started {
