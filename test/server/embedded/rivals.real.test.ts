@@ -19,6 +19,8 @@ const population = 3;
 interface Field {
   readonly name: string;
   readonly kinds: readonly Kind[];
+  /** The program that begins the log. By default, they compete for that too. */
+  readonly creator?: Kind;
   readonly reasonAgainst?: () => string | undefined;
 }
 
@@ -29,14 +31,15 @@ const fields: readonly Field[] = [
   { name: 'containers and Windows', kinds: [container, { platform: 'win32' }], reasonAgainst: reasonAgainstOverlays },
   { name: 'a mount with a cache', kinds: [{ view: 'fuse' }, {}], reasonAgainst: () => lacking('bindfs') },
   { name: 'one mount', kinds: [{}] },
-  { name: 'two releases', kinds: [{ release: lastRelease }, {}] },
+  // This release would begin the log in a format that the last one cannot open.
+  { name: 'two releases', kinds: [{ release: lastRelease }, {}], creator: { release: lastRelease } },
 ];
 
 /** A program may be refused, or lose the folder. Any other end is a fault. */
 const expectedEnds =
   /^failed (?:FOLDER_IN_USE: |CLOSED: |NODE_FAILED: .*(?:has taken over the folder|has been deleted or replaced while it was open))/;
 
-async function compete({ kinds }: Field, rivals: Rivals): Promise<void> {
+async function compete({ kinds, creator }: Field, rivals: Rivals): Promise<void> {
   const dice = new SeededRandom(seed);
   const pick = <T>(choices: readonly T[]): T => choices[Math.floor(dice.next() * choices.length)] as T;
   const paused = new Set<Rival>();
@@ -86,6 +89,11 @@ async function compete({ kinds }: Field, rivals: Rivals): Promise<void> {
     deleteLock,
   ];
 
+  if (creator) {
+    const first = rivals.start(creator);
+    assert.match(await first.append(), /^ack /);
+    await first.end('SIGKILL');
+  }
   for (let round = 0; round < rounds; round++) {
     refill();
     // Some faults strike a program that is just starting or taking over.
