@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect, type Log } from '../../client/node.ts';
-import { lastRelease, refusedRelease } from '../../tools/harness/releases.ts';
+import { lastRelease, libraryOf, refusedRelease } from '../../tools/harness/releases.ts';
 import { largeBytes, saysFull } from '../support/fullDisk.ts';
 import { allowed } from '../support/needs.ts';
 import { succeeds, urlsOf } from '../support/operator.ts';
@@ -14,7 +14,7 @@ import {
   withRunningCluster,
 } from '../support/realCluster.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
-import { Application, checkKept, garbageKinds, keptKinds } from '../support/space/application.ts';
+import { Application, checkKept, garbageKinds, keptKinds, type Receipts } from '../support/space/application.ts';
 import { followHints, type Terminal } from '../support/space/operator.ts';
 import { terminalAt } from '../support/space/realTerminal.ts';
 import { reasonAgainstDisks, withDisks } from '../torture/root/disks.ts';
@@ -33,6 +33,26 @@ async function withClient(nodes: readonly RealNode[], use: (log: Log) => Promise
 async function writeGarbage(node: RealNode, count = Number.POSITIVE_INFINITY): Promise<boolean> {
   for (let i = 0; i < count; i++) if ((await node.post('.'.repeat(largeBytes))).status === 507) return false;
   return true;
+}
+
+/** Uses the last release's library, because today's refuses the old log format. Returns what must be kept. */
+async function fillFolders(cluster: RealCluster, ledgerItems: number): Promise<Receipts> {
+  const library = await libraryOf(lastRelease);
+  const log = library.connect(urlsOf(cluster.nodes), { notice: () => {} });
+  try {
+    const application = new Application(log, 3, library.workflows);
+    void application.work(['failing', 'orders']);
+    for (let i = 0; i < 60; i++) await application.write('failing', 100_000);
+    await untilTrue('the jobs to die', async () => (await log.describeGroup('failing')).dead === 60);
+    await log.group('failing').discard();
+    application.receipts.get('failing')?.clear();
+    for (const kind of keptKinds) await application.write(kind, 1_000);
+    for (let i = 0; i < ledgerItems; i++) await application.write('ledgers', 100_000);
+    await writeGarbage(cluster.node(1));
+    return application.receipts;
+  } finally {
+    await log.close({ timeoutMs: 100 });
+  }
 }
 
 async function restart(cluster: RealCluster, id: number, release?: string): Promise<void> {
@@ -82,24 +102,19 @@ for (const nodes of [1, 3])
           for (const id of cluster.ids) await disks.fill(id, 250 * mib);
           cluster.start();
           await cluster.ready();
+          const receipts = await fillFolders(cluster, ledgerItems);
+          await cluster.stop();
+          for (const node of cluster.nodes) node.release = undefined;
+          cluster.start();
+          await untilTrue('the disk to be reported', () => saysFull(cluster, 1));
+          const addRoom = (bytes: number) => Promise.all(cluster.ids.map((id) => disks.free(id, bytes)));
+          await followHints(terminalAt(cluster), { addRoom });
+          assert.ok(await writeGarbage(cluster.node(1), 20), 'writes have not resumed');
           await withClient(cluster.nodes, async (log) => {
             const application = new Application(log);
-            void application.work(['failing', 'orders']);
-            for (let i = 0; i < 60; i++) await application.write('failing', 100_000);
-            await untilTrue('the jobs to die', async () => (await log.describeGroup('failing')).dead === 60);
-            await log.group('failing').discard();
-            application.receipts.get('failing')?.clear();
-            for (const kind of keptKinds) await application.write(kind, 1_000);
-            for (let i = 0; i < ledgerItems; i++) await application.write('ledgers', 100_000);
-            await writeGarbage(cluster.node(1));
-            await cluster.stop();
-            for (const node of cluster.nodes) node.release = undefined;
-            cluster.start();
-            await untilTrue('the disk to be reported', () => saysFull(cluster, 1));
-            const addRoom = (bytes: number) => Promise.all(cluster.ids.map((id) => disks.free(id, bytes)));
-            await followHints(terminalAt(cluster), { addRoom });
-            assert.ok(await writeGarbage(cluster.node(1), 20), 'writes have not resumed');
-            await checkKept(log, application.receipts);
+            application.receipts = receipts;
+            void application.work(['orders']);
+            await checkKept(log, receipts);
             await application.checkWork();
           });
         }),

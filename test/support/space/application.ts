@@ -41,19 +41,22 @@ const machineWith = (deadlineMs: number) =>
     },
     output: ({ context }) => context.id,
   });
-const ordersOf = (log: Log) => workflows(log, 'orders', machineWith(yearMs), { version: '1' });
-const visitsOf = (log: Log) => workflows(log, 'visits', machineWith(100), { version: '1', finishedTtlSeconds: 2 });
+const ordersOf = (log: Log, open = workflows) => open(log, 'orders', machineWith(yearMs), { version: '1' });
+const visitsOf = (log: Log, open = workflows) =>
+  open(log, 'visits', machineWith(100), { version: '1', finishedTtlSeconds: 2 });
 
 export class Application {
-  readonly receipts: Receipts = new Map(keptKinds.map((kind) => [kind, new Map()]));
+  receipts: Receipts = new Map(keptKinds.map((kind) => [kind, new Map()]));
   readonly #log: Log;
+  readonly #orders: ReturnType<typeof ordersOf>;
+  readonly #visits: ReturnType<typeof visitsOf>;
   readonly #writers: Readonly<Record<Kind, (item: Item) => Promise<unknown>>>;
   #lastId = 0;
 
-  /** The ledgers and the reminders are each spread over this many `streams`. */
-  constructor(log: Log, streams = 3) {
-    const orders = ordersOf(log);
-    const visits = visitsOf(log);
+  /** The ledgers and the reminders are each spread over this many `streams`. A client of another release needs that release's `workflows`. */
+  constructor(log: Log, streams = 3, openWorkflows = workflows) {
+    this.#orders = ordersOf(log, openWorkflows);
+    this.#visits = visitsOf(log, openWorkflows);
     const streamOf = (kind: Kind, { id }: Item, keep = false) => log.stream(`${kind}/${id % streams}`, { keep });
     this.#log = log;
     this.#writers = {
@@ -61,7 +64,7 @@ export class Application {
       delayed: (item) => log.queue('delayed').add(item, { afterMs: yearMs }),
       failing: (item) => log.queue('failing').add(item),
       reminders: (item) => streamOf('reminders', item).schedule(item, { afterMs: yearMs }),
-      orders: (item) => orders.start(`${item.id}`, item),
+      orders: (item) => this.#orders.start(`${item.id}`, item),
       ledgers: (item) => streamOf('ledgers', item, true).append([item]),
       messages: (item) => log.append(item.text),
       events: (item) => streamOf('events', item).append([item]),
@@ -71,7 +74,7 @@ export class Application {
         await log.queue('discarded').cancel({ state: 'dead' });
       },
       alarms: (item) => streamOf('alarms', item).schedule(item, { afterMs: 100 }),
-      visits: (item) => visits.start(`${item.id}`, item),
+      visits: (item) => this.#visits.start(`${item.id}`, item),
       drafts: async (item) => {
         const draft = log.stream(`drafts/${item.id}`, { keep: true });
         await draft.append([item]);
@@ -89,8 +92,8 @@ export class Application {
       failing: () => log.queue('failing', { keepFinished }).work(fail, options),
       discarded: () => log.queue('discarded', { keepFinished }).work(fail, options),
       done: () => log.queue('done', { keepFinished }).work(() => 'done', options),
-      orders: () => ordersOf(log).work({ concurrency: 2 }),
-      visits: () => visitsOf(log).work({ concurrency: 2 }),
+      orders: () => this.#orders.work({ concurrency: 2 }),
+      visits: () => this.#visits.work({ concurrency: 2 }),
     };
     await Promise.all(kinds.map((kind) => starts[kind]?.().done));
   }
@@ -117,8 +120,8 @@ export class Application {
     const options = { timeoutMs: 120_000 };
     const [id] = this.receipts.get('orders')?.keys() ?? [];
     if (id !== undefined) {
-      await ordersOf(this.#log).send(`${id}`, { type: 'close' }, options);
-      assert.is(await ordersOf(this.#log).result(`${id}`, options), id);
+      await this.#orders.send(`${id}`, { type: 'close' }, options);
+      assert.is(await this.#orders.result(`${id}`, options), id);
     }
     const queue = this.#log.queue('proof');
     const worker = queue.work(() => 'done');
