@@ -37,7 +37,7 @@ const onlyComputes = (path: string): boolean => /^test\/(?:actors|database|model
 const isSimulation = (path: string): boolean => path.startsWith('test/simulation/');
 /** These use the library and a cluster in their own process. Left out are those that change globals, or start a cluster as they load. */
 const usesCluster = (path: string): boolean =>
-  /^test\/(?:client|command|http|operations)\//.test(path) && !/\/(?:runtime|guarantees)\//.test(path);
+  /^test\/(?:client|command|http|operations)\//.test(path) && !/\/(?:runtime\/|guarantees\/|deaths\.)/.test(path);
 
 const totalOf = (paths: readonly string[], estimate: Estimate): number =>
   paths.reduce((sum, path) => sum + estimate(path), 0);

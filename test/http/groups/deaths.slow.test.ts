@@ -1,3 +1,4 @@
+/** This file fakes the global timers, so it needs a process of its own (scripts/test/schedule.ts). */
 import { mock } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { suite } from 'uvu';
