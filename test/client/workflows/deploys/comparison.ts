@@ -82,10 +82,14 @@ export class Comparison {
     const [heir] = newOnes as [Delay];
     const isAlike = shapeOf(heir) === shapeOf(place.part);
     if (heir.uid !== uid && (isAlike || this.isOld)) return undecidable('replacedDelay');
-    const textsOf = (build: Build, { transition }: Delay): unknown[] => [
-      transition.target === undefined ? '' : pathOf(build, build.parts.get<State>(transition.target)!),
-      ...transition.actions.map((action) => (action.form === 'assign' ? action.form : build.textOf(action))),
-    ];
+    const textsOf = (build: Build, { transition }: Delay): unknown[] => {
+      // A transition whose target was removed stays in its state.
+      const target = build.parts.get<State>(transition.target);
+      const actions = transition.actions.map((action) =>
+        action.form === 'assign' ? action.form : build.textOf(action),
+      );
+      return [target ? pathOf(build, target) : '', ...actions];
+    };
     if (!isAlike || `${textsOf(this.before, place.part)}` !== `${textsOf(this.after, heir)}`)
       return mayWait('a delay has another length and another transition');
     return this.isOld ? mayWait('an old record does not know which delays have fired') : takenOver;
