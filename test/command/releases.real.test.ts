@@ -79,7 +79,7 @@ Releases('refuses nodes from before 0.13.0, names the way forward, and writes no
   }),
 );
 
-Releases('saves and upgrades nodes of 0.13.0 in an older format, and restores only after that', () =>
+heavy(Releases)('saves and upgrades nodes of 0.13.0 in an older format, and restores only after that', () =>
   withFormat9(1, async (cluster, file) => {
     const { nodes } = cluster;
     await restart(cluster, ['0.13.0']);

@@ -25,7 +25,7 @@ heavy(Programs)('orders charges and ships each paid order once, while its worker
   }),
 );
 
-Programs('assistant shows a reader its answer exactly, while its worker and the leader are killed', () =>
+heavy(Programs)('assistant shows a reader its answer exactly, while its worker and the leader are killed', () =>
   withExample('assistant', async ({ ends, text }) => {
     assert.is(await ends(withinMs), 0, text());
     assert.match(text(), /Killed the leader.*Checked: the reader saw the approved answer exactly/s);

@@ -16,7 +16,7 @@ import { aCertificate } from '../support/certificate.ts';
 import { withServer } from '../support/loopbackServer.ts';
 import { needs } from '../support/needs.ts';
 import { runPython } from '../support/python.ts';
-import { sampled } from '../support/seeds.ts';
+import { heavy, sampled } from '../support/seeds.ts';
 import { until } from '../support/waiting.ts';
 
 const token = 'the-token-of-the-python-programs';
@@ -47,7 +47,7 @@ withPython('stores steps, waits, retries each step, and refuses mistakes', () =>
   ),
 );
 
-withPython('calls many children, attaches, restarts, reports unread events, and replays no old progress', () =>
+heavy(withPython)('calls many children, attaches, restarts, reports unread events, and replays no old progress', () =>
   withLocalNode(async ({ url }) => {
     await playAll(
       'steps.py',

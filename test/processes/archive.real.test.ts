@@ -309,75 +309,79 @@ heavy(test)('a corrupt object is named by reads and by verify, and a good copy r
   await documented(world, 'archive verify');
 });
 
-test('all nodes are killed under load and lose their disks, and one command brings the log back', async (world) => {
-  const { cluster, nodes } = world;
-  const [one, two, three] = nodes;
-  await createGroup(one, 'billing', { streams: 'orders/*', lease_ms: 1000, backoff_ms: 0, tries: 0 });
-  await createGroup(one, 'audit', { streams: 'orders/0' });
-  const shop = startShop(nodes);
-  const { acknowledged } = shop;
-  const progress = (more: number): Promise<void> => {
-    const [messages, appends] = [acknowledged.messages.length + more, acknowledged.appends.length + more];
-    return untilTrue('load', () => acknowledged.messages.length > messages && acknowledged.appends.length > appends);
-  };
-  const shopAt = async (node: RealNode) => [
-    ...(await forwards(node, 'orders/*')),
-    ...(await forwards(node, 'invoices/*')),
-  ];
-  const loseEverything = async () => {
-    await progress(50);
-    const start = await trimAll(nodes);
-    await progress(50);
-    const { messages: audited } = (await ok(postJson(one, '/v1/groups/audit/claim', { max: 3 })))
-      .json as unknown as Lease;
-    await ok(postJson(one, '/v1/groups/audit/ack', { receipt: audited.at(-1)?.receipt }));
-    const promised = structuredClone(acknowledged);
-    const times = new Map((await shopAt(one)).map(({ offset, time }) => [offset, time]));
-    const mark = await write(two, 'the mark');
-    const list = await ok(one.call(listAfter(0, mark)));
-    await untilArchived(world, mark);
-    await progress(10);
-    await Promise.all(nodes.map((node) => node.kill('SIGKILL')));
-    return { start, audited, promised, times, mark, list };
-  };
-  const { start, audited, promised, times, mark, list } = await loseEverything().finally(shop.stop);
-  for (const { dataDir } of nodes) rmSync(dataDir, { recursive: true });
+heavy(test)(
+  'all nodes are killed under load and lose their disks, and one command brings the log back',
+  async (world) => {
+    const { cluster, nodes } = world;
+    const [one, two, three] = nodes;
+    await createGroup(one, 'billing', { streams: 'orders/*', lease_ms: 1000, backoff_ms: 0, tries: 0 });
+    await createGroup(one, 'audit', { streams: 'orders/0' });
+    const shop = startShop(nodes);
+    const { acknowledged } = shop;
+    const progress = (more: number): Promise<void> => {
+      const [messages, appends] = [acknowledged.messages.length + more, acknowledged.appends.length + more];
+      return untilTrue('load', () => acknowledged.messages.length > messages && acknowledged.appends.length > appends);
+    };
+    const shopAt = async (node: RealNode) => [
+      ...(await forwards(node, 'orders/*')),
+      ...(await forwards(node, 'invoices/*')),
+    ];
+    const loseEverything = async () => {
+      await progress(50);
+      const start = await trimAll(nodes);
+      await progress(50);
+      const { messages: audited } = (await ok(postJson(one, '/v1/groups/audit/claim', { max: 3 })))
+        .json as unknown as Lease;
+      await ok(postJson(one, '/v1/groups/audit/ack', { receipt: audited.at(-1)?.receipt }));
+      const promised = structuredClone(acknowledged);
+      const times = new Map((await shopAt(one)).map(({ offset, time }) => [offset, time]));
+      const mark = await write(two, 'the mark');
+      const list = await ok(one.call(listAfter(0, mark)));
+      await untilArchived(world, mark);
+      await progress(10);
+      await Promise.all(nodes.map((node) => node.kill('SIGKILL')));
+      return { start, audited, promised, times, mark, list };
+    };
+    const { start, audited, promised, times, mark, list } = await loseEverything().finally(shop.stop);
+    for (const { dataDir } of nodes) rmSync(dataDir, { recursive: true });
 
-  await documented(world, 'archive restore');
-  one.start();
-  await cluster.ready(1);
-  cluster.start(2, 3);
-  await untilTrue('both to join', async () => (await viewAt(one)).nodes.filter(({ is_up }) => is_up).length === 3);
-  await documented(world, 'voters');
-  await cluster.ready();
-  await cluster.leads(3);
+    await documented(world, 'archive restore');
+    one.start();
+    await cluster.ready(1);
+    cluster.start(2, 3);
+    await untilTrue('both to join', async () => (await viewAt(one)).nodes.filter(({ is_up }) => is_up).length === 3);
+    await documented(world, 'voters');
+    await cluster.ready();
+    await cluster.leads(3);
 
-  // Messages before `start` can only come from the old timeline.
-  const { first_id: firstId, archive } = await viewAt(three);
-  assert.equal([firstId, archive?.first_id, archive?.timeline === world.timeline], [start, 1, false]);
-  for (const node of nodes) {
-    const again = await ok(node.call(listAfter(0, mark)));
-    assert.ok(again.body.equals(list.body), `the messages at ${node.id} differ`);
-    assert.is(again.headers['log-id'], list.headers['log-id'] ?? 'a Log-Id');
-    const byOffset = new Map((await shopAt(node)).map((envelope) => [envelope.offset, envelope]));
-    for (const envelope of promised.appends)
-      assert.equal(byOffset.get(envelope.offset), { ...envelope, time: times.get(envelope.offset) ?? 'a time' });
-  }
-  const repeats = promised.messages.filter((_, i, all) => i < 50 || i >= all.length - 50);
-  for (const { key, answer } of repeats) assert.equal((await ok(two.post(key, { key }))).json, answer);
+    // Messages before `start` can only come from the old timeline.
+    const { first_id: firstId, archive } = await viewAt(three);
+    assert.equal([firstId, archive?.first_id, archive?.timeline === world.timeline], [start, 1, false]);
+    for (const node of nodes) {
+      const again = await ok(node.call(listAfter(0, mark)));
+      assert.ok(again.body.equals(list.body), `the messages at ${node.id} differ`);
+      assert.is(again.headers['log-id'], list.headers['log-id'] ?? 'a Log-Id');
+      const byOffset = new Map((await shopAt(node)).map((envelope) => [envelope.offset, envelope]));
+      for (const envelope of promised.appends)
+        assert.equal(byOffset.get(envelope.offset), { ...envelope, time: times.get(envelope.offset) ?? 'a time' });
+    }
+    const repeats = promised.messages.filter((_, i, all) => i < 50 || i >= all.length - 50);
+    for (const { key, answer } of repeats) assert.equal((await ok(two.post(key, { key }))).json, answer);
 
-  // Both groups continue where they were: nothing is skipped, and nothing that was acknowledged is delivered again.
-  assert.equal(await drain(two, 'audit'), (await forwards(two, 'orders/0')).slice(audited.length));
-  while ((await ok(three.call('/v1/groups/billing'))).json.lag !== 0) await bill(three);
-  for (const n of [0, 1, 2, 3]) assert.equal(await valuesOf(one, `invoices/${n}`), await valuesOf(one, `orders/${n}`));
+    // Both groups continue where they were: nothing is skipped, and nothing that was acknowledged is delivered again.
+    assert.equal(await drain(two, 'audit'), (await forwards(two, 'orders/0')).slice(audited.length));
+    while ((await ok(three.call('/v1/groups/billing'))).json.lag !== 0) await bill(three);
+    for (const n of [0, 1, 2, 3])
+      assert.equal(await valuesOf(one, `invoices/${n}`), await valuesOf(one, `orders/${n}`));
 
-  // No id is used twice, even one whose message was lost, and the new timeline takes over.
-  const next = await write(two, 'after the restore');
-  assert.ok(acknowledged.messages.every(({ answer }) => Number(answer.id) < next));
-  await ok(postJson(two, '/v1/append', { appends: [{ stream: 'orders/0', values: ['after the restore'] }] }));
-  const orders = await forwards(two, 'orders/0');
-  await trimAll(nodes);
-  mustBeSame(await forwards(three, 'orders/0'), orders, 'a stream in both timelines');
-});
+    // No id is used twice, even one whose message was lost, and the new timeline takes over.
+    const next = await write(two, 'after the restore');
+    assert.ok(acknowledged.messages.every(({ answer }) => Number(answer.id) < next));
+    await ok(postJson(two, '/v1/append', { appends: [{ stream: 'orders/0', values: ['after the restore'] }] }));
+    const orders = await forwards(two, 'orders/0');
+    await trimAll(nodes);
+    mustBeSame(await forwards(three, 'orders/0'), orders, 'a stream in both timelines');
+  },
+);
 
 Archive.run();

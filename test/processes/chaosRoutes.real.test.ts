@@ -170,7 +170,7 @@ heavy(Routes)('let an inspector watch the actors of a running node', async () =>
   socket.terminate();
 });
 
-Routes('restart a killed node after the given time, and let a paused node shut down cleanly', async () => {
+heavy(Routes)('restart a killed node after the given time, and let a paused node shut down cleanly', async () => {
   const town = await theTown();
   const { cluster, ids } = town;
   const [a, b, c] = ids as [number, number, number];

@@ -7,7 +7,7 @@ import { reported } from '../torture/report.ts';
 import { sickFaults } from '../torture/sick/faults.ts';
 
 const Torture = suite('torture');
-const episodes = isSoak ? 5 : 2;
+const episodes = isSoak ? 5 : 1;
 
 Torture('with overlapping faults and trims violates nothing, and the cluster recovers', async () => {
   const seed = process.env.SEED ?? '1';

@@ -9,6 +9,7 @@ import { flagsFor } from '../../server/node/engine.ts';
 import { built } from '../../tools/harness/built.ts';
 import { freePort } from '../../tools/harness/ports.ts';
 import { importsOf, sourcesIn } from '../imports/scanner.ts';
+import { heavy } from '../support/seeds.ts';
 import { worldSuite } from '../support/worldSuite.ts';
 
 const Engine = worldSuite((test: (folder: string) => Promise<void>) => () => {
@@ -35,7 +36,7 @@ Engine("are set in a node's own process, and V8 knows them all", async (folder) 
   assert.match(stderr, /^the configuration is not valid/); // V8's errors would come first.
 });
 
-Engine('are not set by openLog, serve or testLog', async (folder) => {
+heavy(Engine)('are not set by openLog, serve or testLog', async (folder) => {
   const variables = { NODE_ID: '1', PORT: `${await freePort()}`, PEERS: `1@127.0.0.1:${await freePort()}` };
   const application = `
     import { openLog, readConfig, serve } from '${libraryUrl('index')}';

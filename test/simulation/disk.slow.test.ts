@@ -3,11 +3,11 @@ import * as assert from 'uvu/assert';
 import type { NodeId } from '../../protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
 import { assertAgrees, busyDisks, codeOf, three } from '../support/scenes.ts';
-import { endsOf, sampled, seeds } from '../support/seeds.ts';
+import { endsOf, heavy, sampled, seeds } from '../support/seeds.ts';
 
 const Disks = sampled(suite('disk'), 2);
 
-Disks('deposes a leader whose disk stalls for seconds, and restores it later (R23)', () => {
+heavy(Disks)('deposes a leader whose disk stalls for seconds, and restores it later (R23)', () => {
   for (const seed of seeds(3)) {
     const scenario = busyDisks({ seed });
     const { cluster } = scenario;

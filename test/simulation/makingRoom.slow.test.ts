@@ -2,7 +2,7 @@
 
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { sampled } from '../support/seeds.ts';
+import { heavy, sampled } from '../support/seeds.ts';
 import { append, create, remove } from '../support/streamWorld.ts';
 import { nodes, World } from './namedStreamsWorld.ts';
 
@@ -77,7 +77,7 @@ Room('a trim that lacks room says how much, and that is enough', async () => {
   assert.is((await world.read(1, 'kept')).length, 400);
 });
 
-Room('endless removals leave the room that a trim needs', async () => {
+heavy(Room)('endless removals leave the room that a trim needs', async () => {
   const world = aWorld(12);
   keep(world, 3, 'kept', 'unwanted');
   const lastId = fillDisks(world, 4000);

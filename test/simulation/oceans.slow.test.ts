@@ -3,7 +3,7 @@ import * as assert from 'uvu/assert';
 import type { NodeId } from '../../protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
 import { calm } from '../support/scenes.ts';
-import { endsOf, isSoak, sampled } from '../support/seeds.ts';
+import { endsOf, heavy, isSoak, sampled } from '../support/seeds.ts';
 import type { ClusterOptions } from '../support/simulatedCluster.ts';
 
 /** Tests slow and high-latency links. Data queued ahead of a heartbeat must not make a peer look dead (PROTOCOL §3, §5). */
@@ -63,7 +63,7 @@ function assertCalm(scenario: Scenario, since: number, what: string): void {
 }
 
 for (const megabits of isSoak ? [10, 50] : [50])
-  Oceans(`let a follower catch up over ${megabits} Mbit/s during live writes, without an election`, () => {
+  heavy(Oceans)(`let a follower catch up over ${megabits} Mbit/s during live writes, without an election`, () => {
     // The absent node ranks below the leader in the first case, and above it in the second.
     for (const [away, leader] of [
       [1, 3],

@@ -4,7 +4,7 @@ import type { NodeId } from '../../protocol/epoch.ts';
 import type { Scenario } from '../support/scenario.ts';
 import { assertHeals, busy, five, three } from '../support/scenes.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
-import { isSoak, seeds } from '../support/seeds.ts';
+import { heavy, isSoak, seeds } from '../support/seeds.ts';
 
 /** Tests partial and asymmetric partitions, in which nodes see different peers: chain, hub, ring, one-way cuts (R12-R16). */
 const Partitions = suite('partitions');
@@ -13,7 +13,7 @@ function cutEach(scenario: Scenario, nodes: readonly NodeId[]): void {
   for (const a of nodes) for (const b of nodes) if (a < b) scenario.cluster.network.cut(a, b);
 }
 
-Partitions(
+heavy(Partitions)(
   'keeps its leader in a chain for minutes, and elects a new one when the leader is cut off (R12, R13)',
   () => {
     for (const middle of three.slice(0, isSoak ? 2 : 1)) {

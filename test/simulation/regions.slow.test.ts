@@ -4,7 +4,7 @@ import type { NodeId } from '../../protocol/epoch.ts';
 import { publishedLinks, type Region, regions, rttMs } from '../../scripts/wan/regions.ts';
 import { type RecordedWrite, Scenario } from '../support/scenario.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
-import { endsOf, isSoak, sampled, seeds } from '../support/seeds.ts';
+import { endsOf, heavy, isSoak, sampled, seeds } from '../support/seeds.ts';
 
 /** Tests three regions with the same latencies as `npm run wan` and the cloud deployment (PROTOCOL §5). */
 const Regions = sampled(suite('three regions'), 3);
@@ -37,7 +37,7 @@ function stallsAlways(scenario: Scenario, everyMs: number, seed: number): void {
 }
 
 for (const leader of regions.slice(0, isSoak ? undefined : 1))
-  Regions(`have no spurious election in two minutes of jitter and stalls, led from ${leader} (R12, R16)`, () => {
+  heavy(Regions)(`have no spurious election in two minutes of jitter and stalls, led from ${leader} (R12, R16)`, () => {
     for (const seed of [1]) {
       const scenario = apart(leader, seed);
       const { cluster } = scenario;

@@ -66,7 +66,7 @@ Simulate('prints a summary as text and as JSON, and exits with 0', () => {
   }
 });
 
-Simulate('exits with 1 on a violation, and prints the invariant, the event trace and the replay command', () => {
+heavy(Simulate)('exits with 1 on a violation, and prints the invariant, the event trace and the replay command', () => {
   const folder = mkdtempSync(join(tmpdir(), 'simulate-'));
   try {
     const json = join(folder, 'summary.json');
@@ -156,7 +156,7 @@ heavy(Jobs)('exits with 1 on a violation in any worker, and prints the command a
   assert.is(simulate(args, { SEED: seed }, buggy).summary.violation.hash, hash);
 });
 
-Failpoints('crashes nodes at every failpoint, and injects bit rot', () => {
+heavy(Failpoints)('crashes nodes at every failpoint, and injects bit rot', () => {
   const reached = new Set<string>();
   let rots = 0;
   for (let seed = 1; seed <= 80 && (reached.size < failpoints.length || rots === 0); seed++) {

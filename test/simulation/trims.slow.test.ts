@@ -5,6 +5,7 @@ import type { Appended, OrderOutcome } from '../../actors/facade.ts';
 import type { NodeId } from '../../protocol/epoch.ts';
 import type { Change } from '../../protocol/membership/changes.ts';
 import { Scenario } from '../support/scenario.ts';
+import { heavy } from '../support/seeds.ts';
 import type { ClusterWatch } from '../support/simulatedCluster.ts';
 
 const Trims = suite('trimming');
@@ -107,7 +108,7 @@ Trims('needs no more round trips after many earlier trims, and still knows all t
   assert.equal(scenario.cluster.violations, []);
 });
 
-Trims('removes messages by age, and writes nothing while the log is empty and idle', () => {
+heavy(Trims)('removes messages by age, and writes nothing while the log is empty and idle', () => {
   const scenario = Scenario.up({ segmentBytes: 32 * 1024, tailBytes: 4096 });
   const { cluster } = scenario;
   order(scenario, 1, { keep: { bytes: 0, seconds: 20 } });
@@ -168,7 +169,7 @@ Trims('stops at the requested id although retention has just started to look for
   assert.equal(cluster.failures, []);
 });
 
-Trims('lets a learner catch up over a slow link during writes, without starting over', () => {
+heavy(Trims)('lets a learner catch up over a slow link during writes, without starting over', () => {
   let beginnings = 0;
   const watch: ClusterWatch = {
     event: (id, _, { type }) => {

@@ -11,7 +11,7 @@ import { fromMachine } from '../../../client/xstate.ts';
 import { openFolder } from '../../../command/rescue/folder.ts';
 import type { TestNode } from '../../../testing/cluster.ts';
 import { callAt, trimAll } from '../../support/nodeCalls.ts';
-import { slow } from '../../support/seeds.ts';
+import { heavy } from '../../support/seeds.ts';
 import { until, untilTrue } from '../../support/waiting.ts';
 import { all, failureOf } from '../outcomes.ts';
 import { account, failure, ones, replicaTests, stale, valuesIn } from './replicas.ts';
@@ -207,7 +207,7 @@ test('fails when unread events were trimmed, and replaces a trimmed snapshot', a
   assert.equal(await started(log, 'kept', { version: '1' }), [1_000, 0]);
 });
 
-slow(test)(
+heavy(test)(
   'keeps the sum and never overdraws while leaders are killed under concurrent transfers',
   async (log, client, cluster) => {
     const names = ['a', 'b', 'c', 'd'].map((name) => `bank/${name}`);

@@ -32,7 +32,7 @@ import { snapshotOf } from '../../../client/workflows/snapshots.ts';
 import { workflows } from '../../../client/xstate.ts';
 import { oftenEnough, seed } from '../../fuzz/property.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
-import { isSoak } from '../../support/seeds.ts';
+import { heavy, isSoak } from '../../support/seeds.ts';
 import { withTestCluster } from '../../support/testCluster.ts';
 import { until } from '../../support/waiting.ts';
 import { withClients } from '../world.ts';
@@ -207,7 +207,7 @@ Reference('the fold agrees with XState, whatever comes late or twice', async () 
   oftenEnough(statuses.length - timesOf('confused'), statuses.length, 0.8);
 });
 
-Reference('a workflow on a node agrees with XState', async () => {
+heavy(Reference)('a workflow on a node agrees with XState', async () => {
   // The time of day moves only when a step says so. So timers are due at exactly the same times as XState's.
   let now = Date.now();
   await withTestCluster({ nodes: 1, ports: { wallClock: { now: () => now } } }, (cluster) =>

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { connect, type ListedStream, PermanentFailure } from '../../../client/node.ts';
 import { offsetText } from '../../../database/schema/envelopes.ts';
+import { heavy } from '../../support/seeds.ts';
 import { untilTrue } from '../../support/waiting.ts';
 import { behindProxy } from '../proxy.ts';
 import { run } from '../running.ts';
@@ -35,7 +36,7 @@ async function finishesOf(user: User): Promise<unknown[]> {
     .map((row) => [row.stream, row.messages, row.timers, row.closed, !!row.finished_to, row.finish, row.positions]);
 }
 
-Backup(
+heavy(Backup)(
   'each stream is finished at the same message with the same limits, even if the restore fails at each write',
   async (user) => {
     const finish = { keep_seconds: 600, keep_streams: 100 };

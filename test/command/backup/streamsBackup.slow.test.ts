@@ -5,6 +5,7 @@ import * as assert from 'uvu/assert';
 import { connect } from '../../../client/node.ts';
 import { offsetText } from '../../../database/schema/envelopes.ts';
 import { failureOf } from '../../client/outcomes.ts';
+import { heavy } from '../../support/seeds.ts';
 import { untilTrue } from '../../support/waiting.ts';
 import { largeSegments } from '../localNode.ts';
 import { behindProxy } from '../proxy.ts';
@@ -25,7 +26,7 @@ async function contentsOf(user: User): Promise<unknown[]> {
   );
 }
 
-Streams(
+heavy(Streams)(
   'restore brings back every setting and byte, resumes, and refuses what is damaged or foreign',
   largeSegments,
   async (user) => {

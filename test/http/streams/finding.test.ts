@@ -7,7 +7,7 @@ import { PrefixReader } from '../../../http/streams/prefixReader.ts';
 import { prefixMessagesBefore } from '../../../http/streams/scrollback.ts';
 import { asRecord } from '../../../protocol/unknown.ts';
 import { callAt, errorOf, trimAll } from '../../support/nodeCalls.ts';
-import { slow } from '../../support/seeds.ts';
+import { heavy } from '../../support/seeds.ts';
 import { largeWrites, withTestCluster } from '../../support/testCluster.ts';
 import { append, get } from '../jobCalls.ts';
 
@@ -54,7 +54,7 @@ Finding('a prefix read in either direction lets the event loop run while it scan
   }),
 );
 
-slow(Finding)('a prefix read from its end gives what a read from its start gives', () =>
+heavy(Finding)('a prefix read from its end gives what a read from its start gives', () =>
   withTestCluster({ nodes: 1, ...largeWrites }, async (cluster) => {
     const log = connect(cluster.urls);
     for (let round = 0; round < 12; round++) {

@@ -281,7 +281,7 @@ test('a folder whose last write has turned into zeros since it was closed is ref
   assert.equal([code, /damaged/.test(message)], ['NODE_FAILED', true]);
 });
 
-test('commands reach an open log, open a closed one, and restore into a new one', async (world) => {
+heavy(test)('commands reach an open log, open a closed one, and restore into a new one', async (world) => {
   const { open, command, parent, dir } = world;
   const file = join(parent, 'backup.ndjson');
   const log = await open();

@@ -66,24 +66,27 @@ for (const [release, reason] of [
   [tooOld, 'runs a release before 0.13.0'],
   ['0.13.0', 'runs it in log format 9'],
 ] as const)
-  test(`a program waits for the end of an owner that ${reason}, and a command names the way forward`, async (rivals) => {
-    await (await sharer(rivals, tooOld)).end('SIGTERM');
-    const owner = await sharer(rivals, release);
-    const program = rivals.start({ env: { SHARED: '1' } });
-    await untilTrue('the notice', () => program.text().includes(reason));
-    assert.match(program.text(), wayForward);
+  heavy(test)(
+    `a program waits for the end of an owner that ${reason}, and a command names the way forward`,
+    async (rivals) => {
+      await (await sharer(rivals, tooOld)).end('SIGTERM');
+      const owner = await sharer(rivals, release);
+      const program = rivals.start({ env: { SHARED: '1' } });
+      await untilTrue('the notice', () => program.text().includes(reason));
+      assert.match(program.text(), wayForward);
 
-    const { code, err } = await command(rivals, 'status', '--timeout', '1');
-    assert.is(code, 1, err);
-    assert.match(err, reason);
-    assert.match(err, wayForward);
+      const { code, err } = await command(rivals, 'status', '--timeout', '1');
+      assert.is(code, 1, err);
+      assert.match(err, reason);
+      assert.match(err, wayForward);
 
-    assert.match(await owner.append(), /^ack 3 /);
-    await owner.end('SIGTERM');
-    assert.match(await program.append(), /^ack 4 /);
-    assert.is((await command(rivals, 'status')).code, 0);
-    await rivals.checkLog();
-  });
+      assert.match(await owner.append(), /^ack 3 /);
+      await owner.end('SIGTERM');
+      assert.match(await program.append(), /^ack 4 /);
+      assert.is((await command(rivals, 'status')).code, 0);
+      await rivals.checkLog();
+    },
+  );
 
 test('an owner whose `access` names neither its folder nor its sharing is too old as well', async (rivals) => {
   await sharer(rivals, tooOld);

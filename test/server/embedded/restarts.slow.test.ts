@@ -15,7 +15,7 @@ async function attemptsOf(log: Log): Promise<readonly string[]> {
   return attempts.map(({ error }) => `${error?.message}`);
 }
 
-test('a signal still ends the program, and costs its jobs nothing', async ({ open, host }) => {
+heavy(test)('a signal still ends the program, and costs its jobs nothing', async ({ open, host }) => {
   const log = await open();
   await log.queue('q').add(1, { id: 'a' });
   await log.close();

@@ -1,5 +1,5 @@
 /**
- * An application that shares a folder with others of its kind (turmoil.real.test.ts). It adds jobs and runs them, and prints a line for
+ * An application that shares a folder with others of its kind (turmoil.soak.test.ts). It adds jobs and runs them, and prints a line for
  * each fact that the log has acknowledged. It closes the log on SIGTERM, and blocks its event loop for a while on SIGUSR2.
  *
  *   FOLDER=DIR [SHARER=NAME] node sharer.js

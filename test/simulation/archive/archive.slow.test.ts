@@ -4,7 +4,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { segmentName } from '../../../actors/store/segments/segmentFiles.ts';
 import type { Change } from '../../../protocol/membership/changes.ts';
-import { sampled } from '../../support/seeds.ts';
+import { heavy, sampled } from '../../support/seeds.ts';
 import * as stories from './stories.ts';
 import { ArchiveStory } from './story.ts';
 
@@ -115,7 +115,7 @@ Archive(
   },
 );
 
-Archive('no node misses a file or a chunk that retention has deleted (R-D3, R64)', () => {
+heavy(Archive)('no node misses a file or a chunk that retention has deleted (R-D3, R64)', () => {
   const story = new ArchiveStory({ writeMs: [1, 10] }).begin();
   story.order(3, { keep: { bytes: 0, seconds: 10 } });
   story.order(3, { archive: { seconds: 10 } });

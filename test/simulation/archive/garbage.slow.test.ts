@@ -51,7 +51,7 @@ Garbage('a node goes on reading trimmed history when a base has replaced its chu
   story.assertHasAll(1);
 });
 
-Garbage('each new leader continues an unfinished base', () => {
+heavy(Garbage)('each new leader continues an unfinished base', () => {
   const story = new GarbageStory({ voters: [1, 2, 3] }).begin().churn(80);
   const { cluster } = story;
   story.run(3000);

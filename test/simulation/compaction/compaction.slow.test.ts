@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { sampled, seeds } from '../../support/seeds.ts';
+import { heavy, sampled, seeds } from '../../support/seeds.ts';
 import { runLibrary } from '../library/run.ts';
 import { runAndRead } from '../run.ts';
 import * as stories from './stories.ts';
@@ -50,7 +50,7 @@ const onlyQueue = {
   hasLimits: false,
 };
 
-Compaction("compacts a queue's jobs under the library", async () => {
+heavy(Compaction)("compacts a queue's jobs under the library", async () => {
   const { broken, counts } = await runLibrary({
     seed: 2,
     faults: ['compaction', 'nodeKill'],

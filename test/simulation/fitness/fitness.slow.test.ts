@@ -2,7 +2,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { keptAppend } from '../../../database/schema/requests.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
-import { endsOf, isSoak, sampled, seeds } from '../../support/seeds.ts';
+import { endsOf, heavy, isSoak, sampled, seeds } from '../../support/seeds.ts';
 import { step } from '../jobs/queueWorld.ts';
 import { SickWorld } from './sickWorld.ts';
 import {
@@ -128,7 +128,7 @@ Fitness(
   },
 );
 
-Fitness('gives up the lead with a slow or hanging disk, and holds up no write (R100)', () => {
+heavy(Fitness)('gives up the lead with a slow or hanging disk, and holds up no write (R100)', () => {
   for (const writeMs of endsOf([200, 700, 45_000])) assertNone(slowDisk({ seed: 1 }, writeMs), { writeMs });
   assertNone(slowDisk({ seed: 1, victim: 1 }, 45_000));
   for (const { plan, random } of drawn('disk', 60)) {

@@ -8,7 +8,7 @@ import type { Consumer, Log, WorkerOptions } from '../../../client/types.ts';
 import { workflows } from '../../../client/xstate.ts';
 import { newestFormat } from '../../../protocol/formats/logFormats.ts';
 import { all } from '../../client/outcomes.ts';
-import { sampled } from '../../support/seeds.ts';
+import { heavy, sampled } from '../../support/seeds.ts';
 import { refusingProxy } from './aimedFaults.ts';
 import type { AppProcess } from './machine.ts';
 import { noLimits } from './queues/queues.ts';
@@ -24,7 +24,7 @@ const isDone = (log: Log<string>, group: string) => async (): Promise<boolean> =
 const lettersOf = async (log: Log<string>, group: string): Promise<unknown[]> =>
   (await all(log.group(group).deadLetters())).map(({ value }) => value);
 
-Scenarios('a seed replays exactly', async () => {
+heavy(Scenarios)('a seed replays exactly', async () => {
   const adjust = {
     faultyMs: 3000,
     faultEveryMs: 700,

@@ -29,7 +29,7 @@ heavy(Sick)('stay away from a disk that hangs', moves(long, hangMs));
 heavy(Sick)('stay away from a disk that hangs, without sockets', moves({ ...long, link }, hangMs));
 heavy(Sick)('stay away from a slow disk, without sockets', moves({ ...long, link }, 700));
 
-Sick('leave a disk that hangs with the library of the last release', async () => {
+heavy(Sick)('leave a disk that hangs with the library of the last release', async () => {
   assert.equal((await sickDisk({ ...brief, library: await loadOldLibrary() }, hangMs)).wrong, []);
 });
 

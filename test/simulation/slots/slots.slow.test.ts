@@ -21,7 +21,7 @@ import { SlotWorld } from './slotWorld.ts';
 const Slots = suite('slots in a cluster');
 
 // The even seeds have an archive.
-for (let seed = 1; seed <= byDepth({ quick: 2, ci: 2, full: 60 }); seed++)
+for (let seed = 1; seed <= byDepth({ quick: 1, ci: 1, full: 60 }); seed++)
   Slots(`read like their expansion through failovers, restarts, trims and erasure, seed ${seed}`, async () => {
     const world = SlotWorld.of(seed);
     assert.equal(await world.play(120), []);

@@ -72,7 +72,7 @@ for (const segments of [[10], [10, 10, 10]])
     await checkRecovery(world, terminal);
   });
 
-test('garbage that is smaller than two checkpoints is freed too', [20], async (world, terminal) => {
+heavy(test)('garbage that is smaller than two checkpoints is freed too', [20], async (world, terminal) => {
   await enlargeTable(world);
   while (world.fullDisks === 0) await world.write(['ledgers']);
   world.cluster.disk(1).faults.freeBytes += 3 * segmentBytes;

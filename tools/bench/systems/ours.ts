@@ -143,7 +143,7 @@ export async function startOurs(
   best?: number,
   prepare?: (cluster: ProcessCluster) => void,
 ): Promise<OwnRunning> {
-  const env = { ...productionDefaults, ...options.env };
+  const env = { ...productionDefaults, NODE_DISABLE_COMPILE_CACHE: '1', ...options.env };
   const cluster = await ProcessCluster.plan({ ...options, env, parent: folder });
   prepare?.(cluster);
   let crashes = 0;

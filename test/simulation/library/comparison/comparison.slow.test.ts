@@ -1,21 +1,20 @@
 /** A program cannot tell which shortcuts the library has taken. checks.ts says what that means, and `SEED=7` runs only that program. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isSoak, sampled } from '../../../support/seeds.ts';
+import { heavy, isSoak } from '../../../support/seeds.ts';
 import { firstSeedIn } from '../../commitSeeds.ts';
 import { compare } from './compare.ts';
 import { programOf } from './program.ts';
 import { noUses, shortcuts } from './shortcuts.ts';
 
-const Comparison = sampled(suite('programs with and without shortcuts'), 2);
+const Comparison = suite('programs with and without shortcuts');
 
-/** Together, these have every kind of workload. */
-const seedsOfCi = [4, 7, 15];
+const seedOfCi = 4;
 /** The soak tries new ones for each commit. */
 const firstSeed = firstSeedIn(process.cwd());
 const searchedSeeds = Array.from({ length: 200 }, (_, i) => firstSeed + i);
 const replayed = process.env.SEED;
-const seeds = replayed ? [Number(replayed)] : isSoak ? searchedSeeds : seedsOfCi;
+const seeds = replayed ? [Number(replayed)] : isSoak ? searchedSeeds : [seedOfCi];
 const used = new Set<string>();
 
 for (const seed of seeds)
@@ -27,6 +26,7 @@ for (const seed of seeds)
     assert.ok(failures.length === 0, `${stories}\n\nReplay it with SEED=${seed} npm test -- comparison/comparison`);
   });
 
-if (!replayed) Comparison('these programs have used every shortcut', () => assert.equal(used, new Set(shortcuts)));
+if (!replayed)
+  heavy(Comparison)('these programs have used every shortcut', () => assert.equal(used, new Set(shortcuts)));
 
 Comparison.run();

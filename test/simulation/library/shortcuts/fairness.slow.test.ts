@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { createMachine, fromPromise } from 'xstate';
 import { RetryLater } from '../../../../client/common/handlerErrors.ts';
 import { workflows } from '../../../../client/xstate.ts';
-import { endsOf, sampled } from '../../../support/seeds.ts';
+import { endsOf, heavy, sampled } from '../../../support/seeds.ts';
 import type { AppProcess } from '../machine.ts';
 import { play, type Scenario } from '../scenario.ts';
 
@@ -84,7 +84,7 @@ async function assertSpread(
   }
 }
 
-Fairness('looping workflows spread over the workers that join', () =>
+heavy(Fairness)('looping workflows spread over the workers that join', () =>
   play((scenario) =>
     assertSpread(scenario, ({ log }, run) => {
       const invoke = { src: fromPromise(run), onDone: { target: 'looping', reenter: true } };

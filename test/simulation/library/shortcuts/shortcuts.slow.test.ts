@@ -4,7 +4,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { assign, createMachine, enqueueActions, fromPromise, setup } from 'xstate';
 import { workflows } from '../../../../client/xstate.ts';
-import { sampled } from '../../../support/seeds.ts';
+import { heavy, sampled } from '../../../support/seeds.ts';
 import type { AppProcess } from '../machine.ts';
 import { runLibrary } from '../run.ts';
 import { play } from '../scenario.ts';
@@ -20,7 +20,7 @@ function callsOf({ machine }: AppProcess): string[] {
   return paths;
 }
 
-Shortcuts(
+heavy(Shortcuts)(
   'a shop takes each of them beside workers of the last release, although answers are lost and leaders fail',
   async () => {
     const shop = { concurrency: 8, finishedTtlSeconds: 3600, isLimited: false, hasPauses: false, hasFanOut: false };

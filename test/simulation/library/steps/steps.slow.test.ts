@@ -52,7 +52,7 @@ heavy(Steps)(
     ['stepsExhausted', 'stepTimeouts', 'stepScheduledJobs', 'stepEventsCarried', 'stepEventsUnread'],
   ),
 );
-Steps(
+heavy(Steps)(
   'followers get what the tries have emitted while workers crash and leaders fail',
   holds(
     ['stepOutput', 'crashingJobs', 'pause', 'nodeKill', 'stepReplays'],

@@ -4,14 +4,13 @@ import { once } from 'node:events';
 import { readdirSync, readlinkSync } from 'node:fs';
 import * as assert from 'uvu/assert';
 import { SeededRandom } from '../../support/seededRandom.ts';
-import { byDepth, isSoak } from '../../support/seeds.ts';
 import { pause, untilTrue } from '../../support/waiting.ts';
 import { checkJobs, sharerScript } from './sharedJobs.ts';
 import { embeddedSuite } from './world.ts';
 
 const test = embeddedSuite('processes that share a folder in turmoil');
-const seed = Number(process.env.SEED ?? (isSoak ? Date.now() % 1_000_000 : 1));
-const rounds = Number(process.env.ROUNDS ?? byDepth({ quick: 4, ci: 4, full: 150 }));
+const seed = Number(process.env.SEED ?? Date.now() % 1_000_000);
+const rounds = Number(process.env.ROUNDS ?? 150);
 const population = 3;
 
 class Sharer {

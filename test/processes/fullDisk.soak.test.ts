@@ -5,7 +5,6 @@ import { filled, largeBytes, saysFull } from '../support/fullDisk.ts';
 import { startLoad } from '../support/loadClient.ts';
 import { allowed } from '../support/needs.ts';
 import { printNote, until, untilTrue } from '../support/realCluster.ts';
-import { heavy } from '../support/seeds.ts';
 import { reasonAgainstDisks, withDisks } from '../torture/root/disks.ts';
 
 const Disk = suite('a full disk');
@@ -31,7 +30,7 @@ Full('on the leader: another node takes over, and no acknowledged write is lost,
   });
 });
 
-heavy(Full)(
+Full(
   'on all three nodes: each reports it, no write has an unknown outcome, and writes resume once there is space',
   async () => {
     await withDisks({}, async (cluster, disks) => {
@@ -69,7 +68,7 @@ heavy(Full)(
   },
 );
 
-heavy(Full)('frees space by itself when the log is trimmed, and its node catches up', async () => {
+Full('frees space by itself when the log is trimmed, and its node catches up', async () => {
   await withDisks({ env: { SEGMENT_MB: '16' } }, async (cluster, disks) => {
     cluster.start();
     await cluster.ready();

@@ -8,7 +8,6 @@ import { run } from '../command/running.ts';
 import { inProcess, withRunningInProcess } from '../support/inProcessCluster.ts';
 import { commandIn, healthSays, hearsAll, problemsAt, statusSays, succeeds, urlsOf } from '../support/operator.ts';
 import type { RealNode } from '../support/realCluster.ts';
-import { heavy } from '../support/seeds.ts';
 import { agreedFormat } from '../support/upgrade.ts';
 
 const Runbook = suite('the runbook');
@@ -91,7 +90,7 @@ Runbook('leads from one lost disk to voters, and from two to a rescue and back t
   });
 });
 
-heavy(Runbook)('tells a split network, a wrong secret and a foreign folder from lost nodes', async () => {
+Runbook('tells a split network, a wrong secret and a foreign folder from lost nodes', async () => {
   await withRunningInProcess({ cables: true }, async (cluster) => {
     const { nodes } = cluster;
     const [one, two] = nodes as [RealNode, RealNode, RealNode];
@@ -121,7 +120,7 @@ heavy(Runbook)('tells a split network, a wrong secret and a foreign folder from 
   });
 });
 
-heavy(Runbook)('goes on working with the old addresses after a move to new machines', async () => {
+Runbook('goes on working with the old addresses after a move to new machines', async () => {
   await withRunningInProcess({ nodes: 1 }, async (cluster) => {
     const old = cluster.node(1);
     await old.post('a');
@@ -142,7 +141,7 @@ heavy(Runbook)('goes on working with the old addresses after a move to new machi
   });
 });
 
-heavy(Runbook)('says how to start again when a majority has lost a log that was kept in memory', async () => {
+Runbook('says how to start again when a majority has lost a log that was kept in memory', async () => {
   await withRunningInProcess({ env: { MEMORY: '1' } }, async (cluster) => {
     const { nodes } = cluster;
     await cluster.node(1).post('a');
@@ -158,7 +157,7 @@ heavy(Runbook)('says how to start again when a majority has lost a log that was 
   });
 });
 
-heavy(Runbook)('needs no step when a single node that keeps its log in memory restarts', async () => {
+Runbook('needs no step when a single node that keeps its log in memory restarts', async () => {
   await withRunningInProcess({ nodes: 1, env: { MEMORY: '1' } }, async (cluster) => {
     for (const text of ['first', 'second', 'third']) {
       assert.is((await cluster.node(1).post(text)).json.id, 1);

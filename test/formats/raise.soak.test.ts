@@ -13,7 +13,6 @@ import { run } from '../command/running.ts';
 import { allowed } from '../support/needs.ts';
 import { healthSays, succeeds, urlsOf } from '../support/operator.ts';
 import { printNote, type RealCluster, type RealNode, untilTrue, withCluster } from '../support/realCluster.ts';
-import { heavy } from '../support/seeds.ts';
 import { batchesIn } from '../support/storedLog.ts';
 import { agreedFormat, becomesReady, localValuesOf } from '../support/upgrade.ts';
 import { ok } from '../support/wholeReads.ts';
@@ -94,7 +93,7 @@ async function servesReads(cluster: RealCluster, ...flags: string[]): Promise<vo
 const takesWrite = (node: RealNode): Promise<void> =>
   untilTrue('a write to succeed', async () => (await node.post('in the new format')).status === 200);
 
-heavy(OnDisks)('leaves a full disk readable, and is done once there is room', () =>
+OnDisks('leaves a full disk readable, and is done once there is room', () =>
   withDisks({ ...oneNode, diskMib: 512 }, async (cluster, disks) => {
     const node = withSavedFolder(cluster, disks.folder(1));
     // The saved folder lacks the lock of an orderly stop, without which a node needs room to copy its files.
@@ -117,7 +116,7 @@ heavy(OnDisks)('leaves a full disk readable, and is done once there is room', ()
   }),
 );
 
-heavy(Raise)('leaves a damaged log readable, and follows its rescue', () =>
+Raise('leaves a damaged log readable, and follows its rescue', () =>
   withCluster(oneNode, async (cluster) => {
     const node = withSavedFolder(cluster);
     damage(node, 'jobs/open-parcels/');
@@ -135,7 +134,7 @@ heavy(Raise)('leaves a damaged log readable, and follows its rescue', () =>
   }),
 );
 
-heavy(Raise)('is part of the restore of an old archive, whose node takes its first write', () =>
+Raise('is part of the restore of an old archive, whose node takes its first write', () =>
   withCluster(oneNode, async (cluster) => {
     const node = withSavedArchive(cluster, version);
     const words = ['archive', 'restore', node.env.ARCHIVE_URL as string, node.dataDir];

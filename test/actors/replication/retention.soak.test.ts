@@ -3,7 +3,6 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { defaultTiming } from '../../../protocol/election/timing.ts';
 import { Scenario } from '../../support/scenario.ts';
-import { heavy } from '../../support/seeds.ts';
 
 const Age = suite('a message in a quiet log');
 
@@ -33,7 +32,7 @@ Age('is removed on time although the cluster restarts shortly before the limit',
   assert.ok(age >= 1 && age <= 1.06, `removed at ${age} times the limit`);
 });
 
-heavy(Age)('grows older although the cluster restarts eighty times within the limit', () => {
+Age('grows older although the cluster restarts eighty times within the limit', () => {
   const age = ageAtRemoval(() => true);
   assert.ok(age >= 1 && age <= 1.3, `removed at ${age} times the limit`);
 });
