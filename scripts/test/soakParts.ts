@@ -53,7 +53,7 @@ export const soakParts: Readonly<Record<string, SoakPart>> = {
   releases: {
     about:
       'upgrading from the last release and rolling back, its programs with all seeds, every compared request, and installing from git and with other package managers',
-    files: /\/(?:upgrade\.soak|differential\.slow|programs\/programs\.real|installed\.slow|managers\.soak)\./,
+    files: /\/(?:upgrade\.soak|differential\.soak|programs\/programs\.soak|installed\.slow|managers\.soak)\./,
   },
   frameworks: { about: 'the recipes for frameworks, in real projects', files: /\/(?:frameworks|mounts)\.soak\./ },
   cloud: { about: 'the real gcloud against fake APIs, and the image', files: /^test\/(?:cloud|image)\/.*\.soak\./ },

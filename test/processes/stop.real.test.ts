@@ -3,6 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { startLoad } from '../support/loadClient.ts';
 import { type LogLine, longTimeouts, pause, untilTrue } from '../support/realCluster.ts';
+import { heavy } from '../support/seeds.ts';
 import { SharedCluster } from '../support/sharedCluster.ts';
 
 const Stop = suite('SIGTERM under load');
@@ -44,7 +45,7 @@ Stop('makes the leader transfer leadership, drain, and exit with 0', async () =>
   });
 });
 
-Stop('stops a follower without pausing the other nodes; a second signal ends it while it drains', async () => {
+heavy(Stop)('stops a follower without pausing the other nodes; a second signal ends it while it drains', async () => {
   await shared.use(async (cluster) => {
     const load = startLoad({ targets: cluster.targets.slice(1), connections: 16, name: 'others' });
     const own = startLoad({ targets: cluster.targets, connections: 16, name: 'own' });

@@ -36,7 +36,7 @@ const replacements: readonly (readonly [pattern: RegExp, replacement: string])[]
 const measuredPaths = /^\/(?:health|lamport_time|cluster\/space|incidents|metrics)\/?(?:[?#]|$)/i;
 /** The fields that those responses have gained since the release. All others must be the same. */
 const addedFields: readonly string[] = [];
-/** These change with every release. differential.slow.test.ts checks that they keep their names. */
+/** These change with every release. differential.soak.test.ts checks that they keep their names. */
 const documentPaths = /^\/(?:openapi\.json|docs|dashboard)/i;
 
 function bodyOf(url: string, { status, headers, body }: Answer): string {

@@ -1,5 +1,4 @@
 /** Puts together the cases of one operation: its samples, the examples of its description, and their variations. */
-import { isSoak } from '../../support/seeds.ts';
 import type { Operation } from './description.ts';
 import { combinations, FieldVariations } from './fieldVariations.ts';
 import { type Case, pathOf, type Request, type Variation, withHeaders, withParameter, withPath } from './request.ts';
@@ -95,7 +94,6 @@ export function casesWithoutTokens(operation: Operation): readonly Case[] {
   const isCommon = (name: string): boolean =>
     commonParameters.includes(name) && !(name === 'timeout' && canWait(operation));
   const examples = from(examplesOf(operation));
-  if (!isSoak) return [...valid, ...examples].filter(sparesNode);
   const own = [
     ...from(methodVariations(request)),
     ...from(repetitions(operation, request)),

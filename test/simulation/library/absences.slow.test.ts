@@ -9,7 +9,7 @@ const Absences = suite('the world of long absences');
 
 for (const fault of absenceFaultNames)
   Absences(`calls of every kind succeed after ${fault}, and no write is doubled`, async () => {
-    for (let seed = 1; seed <= byDepth({ quick: 3, ci: 3, full: 20 }); seed++) {
+    for (let seed = 1; seed <= byDepth({ quick: 1, ci: 1, full: 20 }); seed++) {
       const { broken, counts } = await runLibrary({ seed, faults: [fault] });
       assert.equal(broken, [], `seed ${seed}`);
       assert.ok(counts.callsAfterAbsence > counts.failuresAfterAbsence);

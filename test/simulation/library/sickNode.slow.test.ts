@@ -3,12 +3,12 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { heavy, sampled } from '../../support/seeds.ts';
+import { heavy } from '../../support/seeds.ts';
 import { withReplaced } from '../bugs/mutant.ts';
 import { loadOldLibrary } from './oldLibrary.ts';
 import { hangMs, onlySickNode, type Story, sickDisk } from './sickNode.ts';
 
-const Sick = sampled(suite('clients at a sick node'), 2);
+const Sick = suite('clients at a sick node');
 
 const brief = { victim: 1, forMs: 19_000 };
 /** This outlasts the minute for which a client remembers a failure. */
@@ -22,7 +22,7 @@ const moves = (story: Story, writeMs: number) => async (): Promise<void> => {
   assert.not.match(notices.join('\n'), 'Lamport');
 };
 Sick('leave a follower whose disk takes 700 ms', moves(brief, 700));
-Sick('leave a follower whose disk hangs, also without sockets', moves({ ...brief, link }, hangMs));
+heavy(Sick)('leave a follower whose disk hangs, also without sockets', moves({ ...brief, link }, hangMs));
 heavy(Sick)('leave a leader whose disk takes 200 ms', moves({ ...brief, victim: 3 }, 200));
 heavy(Sick)('leave a leader whose disk hangs', moves({ ...brief, victim: 3 }, hangMs));
 heavy(Sick)('stay away from a disk that hangs', moves(long, hangMs));
@@ -40,7 +40,7 @@ heavy(Sick)('go on using a slow disk, if they know no other node', async () => {
   assert.equal(await onlySickNode({ victim: 1 }, 200, 15_000), { wrong: [], notices: [] });
 });
 
-Sick('are found out by the simulation if they stay', async () => {
+heavy(Sick)('are found out by the simulation if they stay', async () => {
   const folder = 'test/simulation/library/bugs';
   const replacements = new Map([['client/connection/sickNodes.ts', `${folder}/staysAtSickNode.ts`]]);
   const mutant = withReplaced(replacements, `${folder}/sickHunt.ts`);

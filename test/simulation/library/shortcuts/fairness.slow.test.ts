@@ -96,7 +96,7 @@ heavy(Fairness)('looping workflows spread over the workers that join', () =>
   ),
 );
 
-Fairness('jobs that add jobs spread over the workers that join', () =>
+heavy(Fairness)('jobs that add jobs spread over the workers that join', () =>
   play((scenario) =>
     assertSpread(scenario, ({ log }, run) => {
       const queue = log.queue<string, void>('q');

@@ -2,13 +2,13 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { newestFormat } from '../../../../protocol/formats/logFormats.ts';
-import { heavy, sampled, seeds } from '../../../support/seeds.ts';
+import { heavy, seeds } from '../../../support/seeds.ts';
 import type { LibraryFaultName } from '../plan.ts';
 import type { Counts } from '../promises.ts';
 import type { LibraryResult } from '../result.ts';
 import { runLibrary } from '../run.ts';
 
-const Steps = sampled(suite('the world of steps'), 2);
+const Steps = suite('the world of steps');
 
 const run = (seed: number, faults: readonly LibraryFaultName[]): Promise<LibraryResult> =>
   runLibrary({ seed, faults, adjust: (plan) => ({ ...plan, faultyMs: 6000, faultEveryMs: 1500, workers: 2 }) });
@@ -38,7 +38,7 @@ heavy(Steps)(
     ['stepOrphansCancelled', 'stepSiblingsCancelled', 'stepReplays', 'stepFailuresStored'],
   ),
 );
-Steps(
+heavy(Steps)(
   'jobs go on after a restore',
   holds(
     ['restore', 'stepCancels', 'stepReplays', 'stepLimits'],
@@ -59,7 +59,7 @@ heavy(Steps)(
     ['outputValues', 'outputRelayed', 'outputResets', 'outputFollowed', 'outputEnds'],
   ),
 );
-Steps('onCancelled is called once a family has stopped', async () => {
+heavy(Steps)('onCancelled is called once a family has stopped', async () => {
   const { broken, counts } = await runLibrary({
     seed: 1,
     faults: ['steps', 'stepCancels'],

@@ -5,14 +5,11 @@
  *
  *   npm test -- differential                                   all operations
  *   OPERATIONS=addJob,getJob npm test -- differential          only those with these ids in /openapi.json
- *   DETAILS=1 node test/releases/differential/differential.slow.test.ts     also prints each reworded `detail`
- *
- * CI sends every operation's samples and examples. The soak adds their variations and the tokens, and so does a run without `--ci`.
+ *   DETAILS=1 node test/releases/differential/differential.soak.test.ts     also prints each reworded `detail`
  */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { lastRelease } from '../../../tools/harness/releases.ts';
-import { heavy } from '../../support/seeds.ts';
 import { casesWithoutTokens, casesWithTokens } from './cases.ts';
 import { Comparison, type Difference } from './comparison.ts';
 import { type Correction, corrections } from './corrections.ts';
@@ -94,10 +91,10 @@ async function compare(tokenFor: TokenFor, casesOf: CasesOf): Promise<void> {
 const Differential = suite(`today's node, compared with ${lastRelease},`);
 
 Differential('answers the same without tokens', () => compare('nothing', casesWithoutTokens));
-heavy(Differential)('answers the same if writes need a token', () => compare('writes', casesWithTokens));
-heavy(Differential)('answers the same if all calls need a token', () => compare('all', casesWithTokens));
+Differential('answers the same if writes need a token', () => compare('writes', casesWithTokens));
+Differential('answers the same if all calls need a token', () => compare('all', casesWithTokens));
 
-heavy(Differential)('needs every entry of corrections.ts', () => {
+Differential('needs every entry of corrections.ts', () => {
   const unneeded = corrections.filter((each) => hasBeenTried(each) && !neededCorrections.has(each));
   assert.equal(
     unneeded.map(({ reason }) => reason),

@@ -1,8 +1,6 @@
 /**
  * The programs in the manual of the last release, and its examples, compile and run against the current package and nodes. If one fails,
  * fix the library. `npm run keep -- TAG` saves a release's sources in test/releases/, so the check needs no git history.
- *
- * CI compiles them, and the soak runs them too.
  */
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -14,7 +12,6 @@ import { lastRelease } from '../../../tools/harness/releases.ts';
 import { withExample } from '../../examples/runner.ts';
 import { run } from '../../support/clusterScript.ts';
 import { examplesIn, faultsOf, withLocalPorts } from '../../support/manual.ts';
-import { heavy } from '../../support/seeds.ts';
 import { withTestCluster } from '../../support/testCluster.ts';
 import { keptFilesOf } from './collect.ts';
 import { compile, copyRunner, writeProject } from './project.ts';
@@ -35,7 +32,7 @@ Programs('compile', async () => {
 });
 
 for (const program of manualPrograms)
-  heavy(Programs)(`${program.name} prints what the manual shows`, () =>
+  Programs(`${program.name} prints what the manual shows`, () =>
     withTestCluster({}, async (cluster) => {
       const folder = mkdtempSync(join(project, 'run-'));
       const compiled = readFileSync(join(project, 'dist', 'manual', `${program.name}.js`), 'utf8');
@@ -48,7 +45,7 @@ for (const program of manualPrograms)
 for (const path of paths) {
   const [, name, file] = /^examples\/(\w+)\/(main|\w+\.test)\.ts$/.exec(path) ?? [];
   if (name === undefined) continue;
-  heavy(Programs)(`${path} succeeds`, async () => {
+  Programs(`${path} succeeds`, async () => {
     const succeeds = async ({ ends, text }: ReturnType<typeof run>): Promise<void> =>
       assert.is(await ends(180_000), 0, text());
     if (file === 'main') await withExample(name, succeeds, copyRunner(project, name));
