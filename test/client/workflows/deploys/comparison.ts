@@ -86,7 +86,7 @@ export class Comparison {
       // A transition whose target was removed stays in its state.
       const target = build.parts.get<State>(transition.target);
       const actions = transition.actions.map((action) =>
-        action.form === 'assign' ? action.form : build.textOf(action),
+        action.form === 'assign' ? action.form : [build.textOf(action), action.isEnqueued === true],
       );
       return [target ? pathOf(build, target) : '', ...actions];
     };
