@@ -105,7 +105,7 @@ function roomAdviceOf(
   const helps = (bytes: number): boolean => full.length === 0 || bytes < logBytes;
   const fits = keep.bytes > 0 && keep.bytes <= Math.max(maxLimitOf(cluster), minLimitOf(cluster));
   const step = limit !== null && !fits && helps(limit) ? limitStepOf(facts, limit) : null;
-  const isUseless = step && keep.bytes === 0 && stalled.length === 0 && freesNothing(step, facts, compaction);
+  const isUseless = step && keep.bytes === 0 && stalled.length === 0 && freesNothing(step, facts);
   const waitingHelps = compaction && stalled.length === 0 && gainOfWaiting(facts, full, compaction);
   return {
     needs_upgrade: false,
@@ -118,11 +118,13 @@ function roomAdviceOf(
   };
 }
 
-/** Whether the log has next to no deleted data, and nothing else that a limit would remove. */
-function freesNothing(limit: LimitStep, { status }: SpaceFacts, compaction: CompactionView | null): boolean {
-  if (limit.plain_messages > 0 || limit.has_unkept_streams) return false;
-  if (!compaction || isTurnedOff(compaction.held_back)) return false;
-  return (compaction.live_bytes ?? 0) > (1 - notableShare) * (status.logBytes ?? 0);
+/**
+ * Whether the log has next to no deleted data, and nothing else that a limit would remove. This goes by the table, because a trim also
+ * frees what compaction has to count as live.
+ */
+function freesNothing(limit: LimitStep, { status, streams }: SpaceFacts): boolean {
+  if (!streams || limit.plain_messages > 0 || limit.has_unkept_streams) return false;
+  return liveBytesOf(streams.table) > (1 - notableShare) * (status.logBytes ?? 0);
 }
 
 /** A node judges by its own table (R132). So a follower that can store nothing keeps all that is deleted from then on. */

@@ -146,6 +146,16 @@ Space('names no limit that the leader would refuse, or that would free nothing',
   assert.match(await (await fetch(`${world.url}/health`)).text(), /"TRIM_BLOCKED","needed_bytes":33554432,.*Add 34 MB/);
 });
 
+Space('names a limit if the kept data is well below the log, whatever compaction counts as live', async (world) => {
+  await write(world, ['a', 'b', 'c'], 100_000);
+  const namesLimit = async (logBytes: number): Promise<boolean> => {
+    fillDisks(world, logBytes);
+    world.node.statusPatch = { diskFull: true, logBytes, compaction: reportOf({ liveBytes: logBytes }) };
+    return /distributed-log retention/.test(await healthAt(world));
+  };
+  assert.equal([await namesLimit(2e6), await namesLimit(310_000)], [true, false]);
+});
+
 const chat = makeToken('chat', ['read:chat/']);
 Space(
   'names the largest kept prefixes, but only to those who may read them',

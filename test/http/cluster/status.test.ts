@@ -143,11 +143,7 @@ Status(
     node.clusterPatch = { nodes };
     assert.match(await hintFor({ diskFull: true }), /retention --gb 8\./);
     node.clusterPatch = { nodes, keep: { bytes: 0, seconds: 30 * 86_400 } };
-    // With compaction, a size limit would free nothing in this empty log, and would not be suggested.
-    assert.match(
-      await hintFor({ diskUsed: 0.95, compaction: null }),
-      /^DISK_NEARLY_FULL: .*retention --days 30 --gb 8\./,
-    );
+    assert.match(await hintFor({ diskUsed: 0.95 }), /^DISK_NEARLY_FULL: .*retention --days 30 --gb 8\./);
   },
 );
 Status(
