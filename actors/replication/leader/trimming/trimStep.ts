@@ -26,7 +26,7 @@ import { Copier, type Survey } from './copier.ts';
 const shareOfCapacity = 1 / 4;
 const bytesPerKey = 100;
 /** The nodes need a moment to delete the previous step's files, and to report their free space. */
-const patience = { looks: 30, everyMs: 100, beforeReserveMs: 500 };
+const patience = { looks: 30, everyMs: 100, looksBeforeReserve: 5 };
 /** Rather than let the disks fill up, retention copies kept streams in a log that is only this many times their size. */
 const minLogPerLiveByte = 1.25;
 
@@ -120,7 +120,9 @@ export class TrimStep {
     const bytes = (yield* this.#copier.measure(start.lamport)) + this.#checkpointBytesFor(start);
     const needed = bytes + due.bytes > 0 ? bytes + room.last : 0;
     // Without this, quick steps would use up the reserve, and so make the disks full.
-    if (!this.#core.diskFull && room.bytes < room.reserve + bytes) yield* this.#task.pause(patience.beforeReserveMs);
+    const usesReserve = (): boolean => !this.#core.diskFull && room.bytes < room.reserve + bytes;
+    for (let looks = 0; looks < patience.looksBeforeReserve && usesReserve(); looks++)
+      yield* this.#task.pause(patience.everyMs);
     for (let looks = 0; room.bytes < needed; looks++) {
       if (looks >= patience.looks && room.isKnown)
         return { cause: 'noRoom', streamId: due.largest, neededBytes: room.missingFor(needed) };
