@@ -119,6 +119,8 @@ export type ReadOutcome =
       readonly isUpToDate: boolean;
       /** The response said that no message will ever follow. */
       readonly isClosed?: boolean;
+      /** The node's commit when a live read last looked at its stream. */
+      readonly lastAsOf?: number | undefined;
     }
   /** `gone` is 410 `OFFSET_GONE`, `notFound` is 404, and `deleted` is the 410 of a deleted stream that still has forks. */
   | { readonly kind: 'gone' | 'notFound' | 'deleted' };

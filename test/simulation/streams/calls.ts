@@ -142,6 +142,7 @@ export class StreamCalls {
     const isWholeKept = row.settings.keep && wish.after === cutOf(view.table, row);
     const shown: StreamMessage[] = [];
     const until = cluster.clock.now() + wish.followMs;
+    let lastAsOf: number | undefined;
     /** Set while the reader waits for a commit. */
     let wake: (() => void) | undefined;
     const unwatch = wish.followMs > 0 ? reader.watch(() => wake?.()) : undefined;
@@ -156,7 +157,7 @@ export class StreamCalls {
       }
       if (failure && shown.length === 0) return end(isGone ? { kind: 'gone' } : null);
       const { offset: next, isUpToDate, isAtEnd: isClosed } = reader;
-      end({ kind: 'messages', id: row.id, shown, next, isUpToDate, isClosed });
+      end({ kind: 'messages', id: row.id, shown, next, isUpToDate, isClosed, lastAsOf });
     };
     const readOn = (): void => {
       if (!reader.isUpToDate) return advance(reader.reading(), []);
@@ -170,8 +171,9 @@ export class StreamCalls {
     };
     const refresh = (): void => {
       const failure = isAlive() ? reader.refresh() : 'lost';
-      if (failure) finish(failure);
-      else readOn();
+      if (failure) return finish(failure);
+      lastAsOf = this.view(node)?.commit;
+      readOn();
     };
     const advance = (reading: ReturnType<StreamReader['reading']>, found: readonly StreamChunk[]): void => {
       const step = reading.next(found);

@@ -19,9 +19,14 @@ export class StreamRecorder {
       'at' in attempt.outcome && isLost(attempt.outcome.at)
         ? { ...attempt, outcome: { kind: 'not_done', code: 'LOST' } }
         : attempt;
-    const reads = this.reads.filter(
-      ({ asOf, outcome }) => !isLost(asOf) && !('next' in outcome && isLost(outcome.next)),
-    );
+    // A write without messages can close a stream. A live read may have seen that, although all its messages survive.
+    const withoutLostClose = ({ outcome, ...read }: StreamRead): StreamRead => ({
+      ...read,
+      outcome: outcome.kind === 'messages' && isLost(outcome.lastAsOf ?? 0) ? { ...outcome, isClosed: false } : outcome,
+    });
+    const reads = this.reads
+      .filter(({ asOf, outcome }) => !isLost(asOf) && !('next' in outcome && isLost(outcome.next)))
+      .map(withoutLostClose);
     const writes = this.writes.map((write) => ({
       ...write,
       attempts: write.attempts.map(surviving),
