@@ -176,9 +176,10 @@ Frames(
       fc.property(frameDraw, fc.array(damageInPlace, { minLength: 1, maxLength: 3 }), (frame, what) => {
         const bytes = damaged(encode(frame), what).subarray(0, 600);
         if (bytes.length < 13) return;
+        const sealed = resealed(bytes);
         let read: ReturnType<typeof decodeFrame> = 'malformed';
         const allocated = allocatedBy(() => {
-          read = decodeFrame(resealed(bytes));
+          read = decodeFrame(sealed);
         });
         assert.ok(
           allocated <= (frame.kind === 'append' || frame.kind === 'data' ? bytes.length : 0),
