@@ -30,6 +30,8 @@ const text = fc.oneof(
   { weight: 1, arbitrary: fc.constant('x'.repeat(maxTextBytes)) },
   { weight: 1, arbitrary: wholeText.filter((each) => Buffer.byteLength(each) <= maxTextBytes) },
 );
+/** The HTTP layer refuses an empty one. */
+const uniqueKey = text.filter((each) => each !== '');
 const flag = fc.boolean();
 const maybe = <T>(value: fc.Arbitrary<T>): fc.Arbitrary<T | null> => fc.option(value, { freq: 2 });
 const list = <T>(value: fc.Arbitrary<T>): fc.Arbitrary<T[]> => fc.array(value, { maxLength: 2 });
@@ -326,8 +328,8 @@ const requests: Draws<StreamRequest> = {
       record({ routing }),
       record({ expectedTimers: fc.tuple(text) }),
       record({ finish: record(finishLimits) }),
-      record({ unique: record({ key: text, replaces: flag }) }),
-      record({ unique: record({ key: text, replaces: fc.constant(true), maxWaitMs: number }) }),
+      record({ unique: record({ key: uniqueKey, replaces: flag }) }),
+      record({ unique: record({ key: uniqueKey, replaces: fc.constant(true), maxWaitMs: number }) }),
     ),
   ),
   delete: record({ kind: kind('delete'), name: text, idleSince: number }),
