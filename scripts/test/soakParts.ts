@@ -46,14 +46,14 @@ export const soakParts: Readonly<Record<string, SoakPart>> = {
     files: /\/longLife\./,
   },
   waits: { about: 'floods of every call that can wait, at a node with a small heap', files: /\/waitingCalls\./ },
-  processes: {
-    about: 'power cuts, packet faults, floods, mixed releases and Windows',
-    files: /^test\/processes\/.*\.soak\./,
-  },
   releases: {
     about:
       'upgrading from the last release and rolling back, its programs with all seeds, every compared request, and installing from git and with other package managers',
     files: /\/(?:upgrade\.soak|differential\.soak|programs\/programs\.soak|installed\.slow|managers\.soak)\./,
+  },
+  processes: {
+    about: 'power cuts, packet faults, floods, mixed releases and Windows',
+    files: /^test\/processes\/.*\.soak\./,
   },
   frameworks: { about: 'the recipes for frameworks, in real projects', files: /\/(?:frameworks|mounts)\.soak\./ },
   cloud: { about: 'the real gcloud against fake APIs, and the image', files: /^test\/(?:cloud|image)\/.*\.soak\./ },

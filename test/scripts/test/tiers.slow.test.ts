@@ -98,6 +98,7 @@ Soak('has a part for every test file', () => {
     [],
   );
   assert.is(partOf('test/processes/torture.soak.test.ts'), 'torture');
+  assert.is(partOf('test/processes/upgrade.soak.test.ts'), 'releases');
   assert.is(partOf('test/simulation/voters.test.ts'), 'sweeps');
 });
 
