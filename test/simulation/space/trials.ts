@@ -42,7 +42,8 @@ async function limit(world: World, terminal: Terminal): Promise<void> {
     const kinds = world.liveBytes < keptBytes ? [...plan.kept, ...plan.garbage] : plan.garbage;
     assert.ok(await world.write(world.liveBytes < 0.47 * limitBytes ? kinds : ['messages']), 'a write was refused');
     peakLiveBytes = Math.max(peakLiveBytes, world.liveBytes);
-    // Only whole segments are removed, and a step of a trim writes its copies first.
+    // Only whole segments are removed, and a step of a trim writes its copies first. This leaves no room for a pair of
+    // large checkpoints (R151), so the seeds 16 and 21 exceed it. With that room, it would miss a trim that pauses for too long.
     const allowedBytes = (17 / 16) * Math.max(limitBytes, 2 * peakLiveBytes) + 4 * segmentBytes;
     assert.ok(world.logBytes <= allowedBytes, `the log has ${world.logBytes} bytes under a limit of ${limitBytes}`);
   }
